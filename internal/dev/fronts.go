@@ -10,6 +10,7 @@ import (
 type FrontStatus struct {
 	Vars  map[string]string `json:"vars,omitempty"`  // of a front for containers
 	Notes string            `json:"notes,omitempty"` // lines for the user, since the last status
+	Route string            `json:"route"`           // a digest of the proxy and CAs that it uses
 	// Failure says why the front does not serve.
 	Failure string `json:"failure,omitempty"`
 }

@@ -26,6 +26,11 @@ def test_only_the_variables(services: Services, tmp_path: Path, pytestconfig: py
             sh("rm sent.txt")
             assert app.run(sh, f"{load} hexrd run --")[0] == app.expected
 
+            assert "another proxy" not in sh("hexrd project env 2>&1")
+            assert "another proxy" in sh("HTTPS_PROXY=http://proxy.example.com hexrd project env 2>&1")
+            sh(f"echo '{{' > {file.parent}/front.json")
+            assert "--rotate" in sh("hexrd project env", code=1)
+            assert sh("cat $(hexrd project env --rotate)") != variables
             sh("hexrd project forget")
             assert not file.parent.exists()
         finally:

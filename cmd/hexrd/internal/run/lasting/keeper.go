@@ -89,7 +89,7 @@ func (k *keeper) sync(ctx context.Context, changes chan<- struct{}) error {
 }
 
 func (k *keeper) status(err error) (status dev.FrontStatus) {
-	if err != nil {
+	if status.Route = route(); err != nil {
 		status.Failure = err.Error()
 	}
 	if k.front != nil {

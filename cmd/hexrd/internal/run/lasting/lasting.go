@@ -22,6 +22,8 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
 
 const (
@@ -87,6 +89,9 @@ func Ensure(ctx context.Context, o Options) (Front, error) {
 	if status.Failure != "" {
 		return Front{}, errors.New(status.Failure)
 	}
+	if status.Route != route() {
+		o.Caller.Say("the dev cluster was started with another proxy or other CAs than this shell has. To use this shell's, run `hexrd dev stop` and then this command")
+	}
 	if changed {
 		o.Caller.Say("programs with these variables have HTTPS only while the dev cluster runs. After a reboot, start it with `hexrd run -- true`")
 	}
@@ -94,6 +99,12 @@ func Ensure(ctx context.Context, o Options) (Front, error) {
 		o.Caller.Say("if requests time out, let containers reach ports %d and %d of %s through this machine's firewall", s.Ports[0], s.Ports[1], s.IP)
 	}
 	return Front{dir, status.Vars}, nil
+}
+
+// route is dev.FrontStatus.Route for this process's environment.
+func route() string {
+	proxy, _ := egress.ReadShell().Proxy() // the front warns of an unusable one
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, proxy.BrokerEnv(), trust.Shell())))
 }
 
 func currentProject(ctx context.Context, cfg caller.Config) (dev.Project, error) {
