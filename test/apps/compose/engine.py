@@ -8,7 +8,7 @@ from shell import LIMIT, Shell
 
 PROJECT = Path(__file__).parent / "project"
 SOCKET = "unix:///run/test-engine.sock"
-PASSWORD = "Zq7RealPostgres4Xw9Lm"
+PASSWORD = "Zq7RealPostgres4Xw9Lm"  # noqa: S105
 DATABASE_URL = f"postgresql://bot:{PASSWORD}@db.example.com/postgres"
 
 
