@@ -48,7 +48,7 @@ class Engine:
 
     def import_image(self) -> None:
         """Makes the image `tides` from Debian's Python. It runs as nobody, and needs its own PYTHONPATH."""
-        programs = "/usr/bin/python3 /usr/lib/python3.11/lib-dynload/*.so $HEXRD_APPS/tools/bin/node"
+        programs = "/usr/bin/python3 /usr/lib/python3.11/lib-dynload/*.so $HEXRD_COMPOSE/packages/*/*.so"
         libraries = f"$(env -i ldd {programs} | grep -oP '\\s\\K/lib\\S+' | sort -u)"
         self.sh(
             f"tar -ch --exclude 'config-3*' /usr/bin/python3 /usr/lib/python3.11 {libraries} {ROOTS} "
