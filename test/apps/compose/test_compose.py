@@ -12,7 +12,7 @@ from engine import DATABASE_URL, PASSWORD, PROJECT, Engine, docker_shell
 from services import HOSTS, KEYS, PAGE, Services
 from shell import Shell
 
-IMPORT = "hexrd run --import .env --proxy --rewrite -- true"
+IMPORT = "hexrd run --import .env --proxy --rewrite --allow-host db.example.com -- true"
 ANSWER = "OpenAI knows: fact-page fact-postgres fact-serper fact-tavily"
 STRIPE = "requests.get('https://api.stripe.com/v1/products', auth=(os.environ['STRIPE_SECRET_KEY'], '')).text"
 SERPER = "requests.post('https://google.serper.dev/search', headers={'X-API-KEY': os.environ['SERPER_API_KEY']}).text"
