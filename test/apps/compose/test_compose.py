@@ -95,6 +95,9 @@ def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services
     sh.wait_for("docker compose config | grep HEXR_HOOKS:.*api.stripe.com")
     assert "fact-stripe" in sh(f"docker compose up -d && docker compose exec agent {python(STRIPE)}")
 
+    sh("hexrd project env --containers --rotate && docker compose up -d")
+    assert ask(sh) == ANSWER
+
 
 def test_the_bridge_is_not_trusted(sh: Shell) -> None:
     sh("hexrd run --import .env --proxy -- true")  # OpenAI's key gets no lead of its own

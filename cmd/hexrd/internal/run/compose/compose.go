@@ -55,7 +55,9 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	}
 	out := override{Log: &notice.Log{Writer: o.Caller.Log}, project: p, front: front, services: map[string]addition{}}
 	for _, name := range chosen {
-		out.add(ctx, name)
+		if err := out.add(ctx, name); err != nil {
+			return r, err
+		}
 	}
 	if err := out.write(files.ours); err != nil {
 		return r, err
@@ -102,7 +104,7 @@ func (o override) verify(ctx context.Context, files files, chosen []string) erro
 		}
 		var own []string
 		for _, variable := range slices.Sorted(maps.Keys(o.front.Vars)) {
-			if _, added := o.services[name].Environment[variable].(string); !added && variable != hooks.Env && env[variable] != o.front.Vars[variable] {
+			if _, added := o.services[name].Environment[variable]; !added && variable != hooks.Env && env[variable] != o.front.Vars[variable] {
 				own = append(own, variable)
 			}
 		}

@@ -28,15 +28,23 @@ type override struct {
 
 // addition is what Compose merges into a service.
 type addition struct {
-	EnvFile     []string         `yaml:"env_file,omitempty"`
-	Environment map[string]any   `yaml:"environment,omitempty"`
-	ExtraHosts  []string         `yaml:"extra_hosts,omitempty"`
-	Volumes     []map[string]any `yaml:"volumes,omitempty"`
+	Extends     map[string]string `yaml:"extends,omitempty"`
+	EnvFile     []string          `yaml:"env_file,omitempty"`
+	Environment map[string]string `yaml:"environment,omitempty"`
+	ExtraHosts  []string          `yaml:"extra_hosts,omitempty"`
+	Volumes     []map[string]any  `yaml:"volumes,omitempty"`
 }
 
 // add leads a service to the front. The env_file has the CA and its hosts in hooks.Env, so `up` recreates the service when they change.
-func (o override) add(ctx context.Context, name string) {
+func (o override) add(ctx context.Context, name string) error {
 	a := o.services[name]
+	if empty := o.emptyVariables(name); len(empty) > 0 {
+		file, err := o.front.WriteFragment(empty)
+		if err != nil {
+			return err
+		}
+		a.Extends = map[string]string{"file": file, "service": lasting.FragmentService}
+	}
 	a.EnvFile, a.Environment = []string{o.front.EnvFile()}, o.environment(ctx, name)
 	a.Volumes = []map[string]any{{"type": "bind", "source": o.front.Public(), "target": lasting.MountPoint, "read_only": true}}
 	o.services[name] = a
@@ -44,19 +52,26 @@ func (o override) add(ctx context.Context, name string) {
 	if hasPlaceholder(o.project.Services[name].Build.Args) {
 		o.Say("warning: the build of service %q gets a placeholder, and hidden keys don't work during builds", name)
 	}
+	return nil
 }
 
-func (o override) environment(ctx context.Context, name string) map[string]any {
+// emptyVariables returns those of the front's that a service sets to nothing, as with ${DATABASE_URL} and a rewritten .env.
+// Compose's !reset can't remove them from an `environment` that is a list.
+func (o override) emptyVariables(name string) (empty []string) {
+	for variable, value := range o.project.Services[name].Environment {
+		if value == "" && o.front.Vars[variable] != "" {
+			empty = append(empty, variable)
+		}
+	}
+	return empty
+}
+
+func (o override) environment(ctx context.Context, name string) map[string]string {
 	s := o.project.Services[name]
 	image, err := imageEnvironment(ctx, cmp.Or(s.Image, o.project.Name+"-"+name))
 	own := image.With(s.Environment)
 	direct := o.noProxy(own)
-	env := map[string]any{"NO_PROXY": direct, "no_proxy": direct}
-	for variable, value := range s.Environment {
-		if value == "" && o.front.Vars[variable] != "" && env[variable] == nil { // as from ${DATABASE_URL}, which the rewritten .env lacks
-			env[variable] = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!reset", Value: "null"}
-		}
-	}
+	env := map[string]string{"NO_PROXY": direct, "no_proxy": direct}
 	for _, variable := range trust.Variables {
 		if file := image.Get(variable); file != "" && o.front.Vars[variable] != "" && !trust.IsSystem(file) {
 			o.Say("service %q trusts this machine's CAs instead of those in its image's %s", name, variable)

@@ -5,6 +5,7 @@
 //	front.json   the project, the addresses, and the seed of all passwords and keys
 //	env          the variables, quoted for shells, Compose and dotenv libraries
 //	docker.env   the same without quotes, for `docker run`
+//	*.yaml       some of them again, as Compose files
 //	public/      CA files and hooks; containers mount only this
 //
 // Commands write front.json with Ensure. The dev cluster's supervisor runs a Server, which writes the rest.

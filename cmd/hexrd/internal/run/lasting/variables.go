@@ -55,7 +55,7 @@ func (f *front) writeFiles() error {
 		}
 	}
 	if f.Containers {
-		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw)); err != nil {
+		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw), Front{f.dir, f.vars}.updateFragments()); err != nil {
 			return err
 		}
 	}
