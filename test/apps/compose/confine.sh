@@ -9,6 +9,7 @@ if [ $$ = 1 ] && [ "$1" = --inside ]; then
 	mount --make-rshared / # unshare has cut these mounts off from the machine's
 	mount_kernel_files
 	mount -t tmpfs tmpfs /run
+	mount -t tmpfs -o mode=755 tmpfs /var/lib
 	cp -a /etc /run/etc
 	mount --bind /run/etc /etc
 	rm -rf /etc/docker /etc/resolv.conf
