@@ -92,7 +92,7 @@ def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services
     assert sh("docker compose up -d && docker ps -q") == containers
 
     sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} >> .env && {IMPORT}")
-    sh.wait_for("docker compose config | grep HEXR_HOOKS:.*api.stripe.com")
+    sh.wait_for("docker compose config --format json | grep HEXR_HOOKS.*api.stripe.com")
     assert "fact-stripe" in sh(f"docker compose up -d && docker compose exec agent {python(STRIPE)}")
 
     sh("hexrd project env --containers --rotate && docker compose up -d")

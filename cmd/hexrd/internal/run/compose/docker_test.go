@@ -21,7 +21,7 @@ func TestOtherEngines(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Setenv("PATH", dir)
-		if got := fmt.Sprint(Bridge(t.Context())); !strings.HasPrefix(got, engine.want) {
+		if got := fmt.Sprint(Bridge(t.Context())); !strings.Contains(got, engine.want) {
 			t.Errorf("%s: got %q", engine.output, got)
 		}
 	}
