@@ -14,7 +14,7 @@ CLAUDE = json.dumps({"permissions": {"deny": ["Bash(rm:*)"]}, "env": {"MY_KEY": 
 def settings(sh: User) -> Iterator[None]:
     sh("cp ~/.gitconfig ~/.gitconfig.saved")
     yield
-    sh("cd && rm -rf .claude .claude.json .codex .config .npmrc dotfiles && mv .gitconfig.saved .gitconfig")
+    sh("cd && rm -rf .claude .claude.json .codex .gemini .config .npmrc dotfiles && mv .gitconfig.saved .gitconfig")
 
 
 def test_rules_arrive_and_the_rest_is_named(sh: User) -> None:
@@ -72,3 +72,15 @@ def test_gits_ignore_file_is_the_users_choice(sh: User) -> None:
 
 def test_a_login_shell_keeps_the_path(sh: User) -> None:
     sh(f"{RUN} -- bash -lc 'command -v hexrd'")
+
+
+def test_a_saved_approval_brings_no_key(sh: User) -> None:
+    rules = [(["ls"], "allow"), (["x", "--token", "hunter2"], "allow"), (["artisan", "key:generate"], "deny")]
+    codex = [f'prefix_rule(pattern={json.dumps(words)}, decision="{verdict}")\n' for words, verdict in rules]
+    gemini = [f'[[rule]]\ndecision = "{verdict}"\ncommandPrefix = "{" ".join(words)}"\n\n' for words, verdict in rules]
+    sh.write("~/dotfiles/default.rules", "".join(codex))
+    sh.write("~/.gemini/policies/auto-saved.toml", "".join(gemini))
+    sh("mkdir -p ~/.codex/rules && ln -s ~/dotfiles/default.rules ~/.codex/rules")
+    done = sh.attempt(f"{RUN} -- cat ~/.codex/rules/default.rules ~/.gemini/policies/auto-saved.toml")
+    assert done.stdout.split() == "".join(codex[::2] + gemini[::2]).split()
+    assert done.stderr.count("(an approved command)") == 2

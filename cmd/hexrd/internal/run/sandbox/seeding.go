@@ -119,10 +119,40 @@ func (p *Plan) seedTool(home *seed.Home, tool seed.Tool) (omitted []string, _ er
 			if err := home.MakeRoom(path, info.Mode()&fs.ModeDir); err != nil {
 				return nil, err
 			}
-			omitted = append(omitted, p.hiddenLinkTargets(p.usersPath(path))...)
+			if path != tool.Approvals.Dir || !info.IsDir() {
+				omitted = append(omitted, p.hiddenLinkTargets(p.usersPath(path))...)
+				continue
+			}
+			files, err := p.seedApprovals(tool.Approvals)
+			if err != nil {
+				return nil, err
+			}
+			omitted = append(omitted, files...)
 		}
 	}
 	return append(omitted, p.seedVariables(tool)...), nil
+}
+
+// seedApprovals replaces the mount of the user's directory with a cleaned copy.
+func (p *Plan) seedApprovals(a seed.Approvals) (omitted []string, _ error) {
+	copied := filepath.Join(p.Dir, strings.ReplaceAll(a.Dir, "/", "-"))
+	p.mount(Mount{Source: copied, Target: filepath.Join(p.Home, a.Dir)})
+	entries, err := os.ReadDir(p.usersPath(a.Dir))
+	err = errors.Join(err, os.Mkdir(copied, 0o700))
+	for _, entry := range entries {
+		file := filepath.Join(p.usersPath(a.Dir), entry.Name())
+		text, unusable := p.readSetting(file)
+		if unusable != nil {
+			omitted = append(omitted, p.short(file))
+			continue
+		}
+		cleaned := a.Clean(string(text))
+		if len(cleaned) < len(text) {
+			omitted = append(omitted, p.short(file)+" (an approved command)")
+		}
+		err = errors.Join(err, os.WriteFile(filepath.Join(copied, entry.Name()), []byte(cleaned), 0o600))
+	}
+	return omitted, err
 }
 
 func (p *Plan) describeFields(file string, fields []string) []string {

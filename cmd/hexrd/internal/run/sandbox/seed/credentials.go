@@ -1,34 +1,62 @@
 package seed
 
 import (
-	"regexp"
+	"slices"
 	"strings"
-	"sync"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
-var patterns = sync.OnceValue(func() (p struct{ login, labeled, word, random *regexp.Regexp }) {
-	p.login = regexp.MustCompile(`://[^/\s]*@`)
-	p.labeled = regexp.MustCompile(`(?i)(key|token|secret|passw[a-z]*)["']?\s*[=:]\s*["']?\w|[\s\[]--?[\w-]*(key|token|secret|pass[a-z]*)\s+["']?\w|` +
-		`authorization:\s*\w+ \w|\s(-u|--user)\s*["']?\w+:\w`)
-	p.word = regexp.MustCompile(`[\w-]{20,}`)
-	p.random = regexp.MustCompile(`[[:alnum:]]{20}|-[[:xdigit:]]{12}|[a-z].*[A-Z]|[A-Z].*[a-z]`)
-	return p
-})
+const label = `(key|token|secret|pass(w[a-z]*|phrase)?|pwd|auth|cookie)`
+
+var (
+	login    = lazyregexp.New(`://[^/\s]*@`)
+	assigned = lazyregexp.New(`(?i)` + label + `\\?["']?\s*(=|:[\s\\"'])[\s\\"']*\w|authorization:\s*\w+ \w|\s(-u|--user)[\s=]*["']?[\w@.-]+:\w|` +
+		`\b(mysql\w*|mariadb)\b.*\s(?-i:-p)["']?\w|\b(sshpass|login|mongo\w*|sqlcmd)\b.*\s-p\s*["']?\w|\bredis-cli\b.*\s-a\s+["']?\w`)
+	labeled  = lazyregexp.New(`(?i)` + label + `["']?\s*:\w|[\s\[]--?[\w-]*` + label + `\s+["']?\w`)
+	longWord = lazyregexp.New(`[\w-]{20,}`)
+	mixed    = lazyregexp.New(`[[:alnum:]]{20}|-[[:xdigit:]]{12}|[a-z].*[A-Z]|[A-Z].*[a-z]`)
+	random   = lazyregexp.New(`(\d[[:alpha:]].*){2}`)
+)
+
+// holdsCredential finds only the clear cases. It passes names such as key:generate and mcp__Microsoft_365__send.
+func holdsCredential(text string) bool {
+	return login.MatchString(text) || assigned.MatchString(text) || slices.ContainsFunc(keylikeWords(text), random.MatchString)
+}
 
 // mayHoldCredential is a second check, for listed fields. An agent saves an approved command as a rule, with any key in it.
 func mayHoldCredential(text string) bool {
-	p := patterns()
-	for _, word := range p.word.FindAllString(text, -1) {
-		if strings.ContainsAny(word, "0123456789") && p.random.MatchString(word) {
-			return true
-		}
-	}
-	return p.login.MatchString(text) || p.labeled.MatchString(text)
+	return holdsCredential(text) || labeled.MatchString(text) || len(keylikeWords(text)) > 0
+}
+
+func keylikeWords(text string) []string {
+	return slices.DeleteFunc(longWord().FindAllString(text, -1), func(word string) bool {
+		return !strings.ContainsAny(word, "0123456789") || !mixed.MatchString(word)
+	})
 }
 
 // Clean returns a value without the logins in its URLs, or false if it may hold another credential. A private package index thus
 // stays, and the public one does not take its place.
 func Clean(text string) (_ string, ok bool) {
-	text = patterns().login.ReplaceAllString(text, "://")
+	text = login().ReplaceAllString(text, "://")
 	return text, !mayHoldCredential(text)
+}
+
+// Approvals is a directory of rules, in which a tool also saves the commands that the user has approved.
+type Approvals struct {
+	Dir  string            // one of the tool's Shown
+	Rule lazyregexp.Regexp // matches one rule of a file
+}
+
+var allows = lazyregexp.New(`decision\s*=\s*["']allow["']`)
+
+// Clean returns a file without the approvals that may hold a credential. The tool then asks again.
+func (a Approvals) Clean(text string) string {
+	asCommand := strings.NewReplacer(`", "`, " ", `","`, " ")
+	return a.Rule().ReplaceAllStringFunc(text, func(rule string) string {
+		if allows.MatchString(rule) && mayHoldCredential(asCommand.Replace(rule)) {
+			return ""
+		}
+		return rule
+	})
 }

@@ -76,6 +76,9 @@ func (s *Selection) clean(path []string, value any) any {
 	switch v := value.(type) {
 	case string:
 		text, ok := Clean(v)
+		if restricts, _ := s.match(s.Restrictions, path, v); restricts {
+			ok = !holdsCredential(text)
+		}
 		if !ok {
 			s.omit("an entry of ", path)
 			return nil

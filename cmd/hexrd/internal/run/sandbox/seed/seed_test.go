@@ -39,6 +39,12 @@ func TestNoCredentialIsCopied(t *testing.T) {
 		{".claude/settings.json", `{"model": "claude-sonnet-4-5-20250929", "apiKeyHelper": "echo hunter2", "permissions": {
 			"deny": ["Bash(gh auth token:*)", "Read(secrets/**)"], "allow": ["Bash(KEY=hunter2 make)", "Bash(x hunter2hunter2hunter2)"]}}`,
 			"20250929 token:* secrets/**", "apiKeyHelper, an entry of permissions.allow"},
+		{".claude/settings.json", `{"permissions": {"allow": ["Bash(mysql -uroot -phunter2:*)", "Bash(redis-cli -a hunter2:*)", "Bash(DB_PASS=hunter2 make)",
+			"Bash(MYSQL_PWD=hunter2 x)", "Bash(curl -u a@b.test:hunter2)", "Bash(sshpass -p 'hunter2' ssh)", "Bash(mkdir -p out)", "Bash(gh auth:*)"]}}`,
+			"mkdir auth:*", "an entry of permissions.allow"},
+		{".claude/settings.json", `{"permissions": {"deny": ["Bash(php artisan key:generate)", "mcp__claude_ai_Microsoft_365__send_mail",
+			"Read(Production2024Credentials.json)"], "ask": ["Bash(PGPASSWORD=hunter2 psql)", "Bash(x hunter2hunter2hunter2)"]}}`,
+			"key:generate send_mail Production2024", "an entry of permissions.ask"},
 		{".codex/config.toml", `projects = {"/my.shop".trust_level = "trusted", "/hunter2".trust_level = "trusted"}
 			[mcp_servers]
 			a = {command = "hexrd", args = ["run", "--only", "GITHUB_TOKEN", "--", "x"], startup_timeout_sec = 60}

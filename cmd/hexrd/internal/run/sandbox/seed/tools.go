@@ -6,6 +6,8 @@ package seed
 import (
 	"path/filepath"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // Tool lists what a sandbox gets of one program's settings. Lists are separated by white space, and paths are relative to the home.
@@ -15,6 +17,7 @@ type Tool struct {
 	Shown     string // files and directories that are mounted read-only
 	Unread    string // login files and others that hexrd only names
 	Variables string // of the shell
+	Approvals Approvals
 }
 
 // File is a file with settings. A field is a dotted path, in which * matches any text and PROJECT the project's directory.
@@ -28,6 +31,8 @@ type File struct {
 	Foreign  string   // fields that do not apply in this sandbox, and are therefore not named
 	Fixed    Settings // if set, these are the settings, and the user's file is not read
 	ReadOnly bool     // other tools must be able to save answers, such as trust in a folder
+
+	Restrictions string // lists in Rules that keep a doubtful entry, since the tool could do more without it
 }
 
 const (
@@ -55,7 +60,8 @@ var Tools = []Tool{{
 			skipDangerousModePermissionPrompt skipAutoPermissionPrompt model effortLevel alwaysThinkingEnabled outputStyle language theme
 			editorMode tui verbose attribution includeCoAuthoredBy respectGitignore cleanupPeriodDays autoMemoryEnabled spinnerTipsEnabled
 			env.DISABLE_* env.CLAUDE_CODE_DISABLE_* env.ANTHROPIC_*MODEL env.*_TIMEOUT env.*_TIMEOUT_MS`,
-		Foreign: "$schema",
+		Restrictions: "permissions.deny permissions.ask autoMode.*deny disabledMcpjsonServers",
+		Foreign:      "$schema",
 	}},
 	Shown:     ".claude/CLAUDE.md .claude/rules .claude/skills .claude/agents .claude/commands .claude/output-styles .claude/keybindings.json",
 	Unread:    ".claude.json .claude/.credentials.json .claude/plugins",
@@ -71,20 +77,23 @@ var Tools = []Tool{{
 			history project_doc_* check_for_update_on_startup analytics.enabled feedback.enabled projects.PROJECT.trust_level`,
 		Foreign: "projects.*",
 	}},
-	Shown:  ".codex/AGENTS.md .codex/AGENTS.override.md .codex/rules .codex/prompts .codex/skills .agents/skills",
-	Unread: ".codex/auth.json .codex/.env .codex/hooks.json .codex/agents",
+	Shown:     ".codex/AGENTS.md .codex/AGENTS.override.md .codex/rules .codex/prompts .codex/skills .agents/skills",
+	Unread:    ".codex/auth.json .codex/.env .codex/hooks.json .codex/agents",
+	Approvals: Approvals{".codex/rules", lazyregexp.New(`(?m)^prefix_rule\((.*\)|(\n[ \t].*)+\n\))$`)},
 }, {
 	Commands: "gemini gemini-cli",
 	Files: []File{{
 		Path: ".gemini/settings.json", Format: jsonFormat{}, Servers: "mcpServers",
 		Rules: `general.defaultApprovalMode tools.core tools.allowed tools.exclude tools.confirmationRequired mcp.allowed mcp.excluded
 			security.disable* security.enable* security.folderTrust security.environmentVariableRedaction`,
-		Choices: `general.* ui.* model.* context.* privacy.* skills tools.shell tools.useRipgrep telemetry.enabled security.auth.selectedType=gemini-api-key`,
-		Foreign: "$schema",
+		Choices:      `general.* ui.* model.* context.* privacy.* skills tools.shell tools.useRipgrep telemetry.enabled security.auth.selectedType=gemini-api-key`,
+		Restrictions: "tools.exclude tools.confirmationRequired mcp.excluded",
+		Foreign:      "$schema",
 	}},
 	Shown:     ".gemini/GEMINI.md .gemini/policies .gemini/commands .gemini/skills .gemini/agents",
 	Unread:    ".gemini/oauth_creds.json .gemini/.env .gemini/extensions",
 	Variables: "GEMINI_MODEL",
+	Approvals: Approvals{".gemini/policies", lazyregexp.New(`(?m)^\[\[rule\]\].*(\n[ \t]*([^\[\s].*)?)*`)},
 }, {
 	Commands:  "npm pnpm",
 	Files:     []File{{Path: ".npmrc", Format: iniFormat{}, Rules: "registry @*:registry ignore-scripts min-release-age", Choices: "save-exact fund audit"}},
