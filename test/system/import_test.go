@@ -179,7 +179,7 @@ var importStories = map[string][]importStep{
 		{gitlabToken + gitlabURL, "agent import .env; import --proxy", `--broker custom .* program none .* --proxy --allow-host git.acme.example -- true`},
 		{"", "run --only GITLAB_TOKEN true", `gets GITLAB_TOKEN without GITLAB_URL`},
 		{gitlabToken, "export GL_HOST=git.acme.example; import --proxy", `program none .* move GL_HOST from your shell`},
-		{"", "echo gl-real-older-token | provisioner put GITLAB_TOKEN --broker gitlab; run true", `warning: GITLAB_TOKEN is bound to gitlab.com, but GITLAB_URL names`},
+		{"", "echo gl-real-token | provisioner put GITLAB_TOKEN --broker gitlab; run true", `warning: GITLAB_TOKEN is bound to gitlab.com, but GITLAB_URL names`},
 		{"", "export GL_HOST=git.acme.example; import", `GL_HOST names another server.* exit 2`},
 		{gitlabToken + gitlabURL, "provisioner import .env; import", `GITLAB_URL names .* Nothing was imported .* --allow-host git.acme.example.* exit 2`},
 		{"", "import --allow-host git.acme.example; run printenv GIT_CONFIG_PARAMETERS", `GITLAB_TOKEN https://git.acme.example/api/v4, .* 'http.https://git.acme.example:443.proxy`},

@@ -124,7 +124,10 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err error) {
 	rewritten := r.rewritten()
 	files, place := append(r.plan.DotenvFiles(), r.relative(rewritten.Project, rewritten.Files)...), r.place
-	if len(files) == 0 {
+	for i, file := range files {
+		files[i] = caller.Absolute(file)
+	}
+	if files = slices.Compact(slices.Sorted(slices.Values(files))); len(files) == 0 {
 		return nil
 	}
 	if place.Control, err = dev.Find(ctx, r.who.DevDir); err != nil {
@@ -135,6 +138,10 @@ func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err
 	for _, file := range files {
 		if keys := importer.KeysLeftIn(file, r.who.DevDir, slices.Concat(others, own)); len(keys) > 0 {
 			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
+		}
+		if keys := importer.KeysNamedIn(file, r.who.DevDir, own); len(keys) > 0 {
+			r.Caller.Say("warning: the program can read %q, which may hold the hidden %s. If it does, remove those lines. "+
+				"Otherwise store each key again with `hexrd put NAME`, so that hexrd can compare them", file, notice.ShortList(keys))
 		}
 	}
 	return err

@@ -65,7 +65,7 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 	for _, warning := range p.env.Warnings {
 		p.say("%s", warning)
 	}
-	recorder := Recorder{cmp.Or(p.Dir, p.prod.DevDir)}
+	recorder := Recorder{DevDir: cmp.Or(p.Dir, p.prod.DevDir), Checked: p.inDev()}
 	if err := p.ignoreQuarantined(ctx, recorder.DevDir); err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func (p planner) isUnchanged(e *Entry) bool {
 		return false
 	}
 	if e.binding != nil {
-		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && HasReceipt(p.Dir, stored, e.Value)
+		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && readCheckedReceipt(p.Dir, stored).matches(e.Value)
 	}
 	old, readable := p.kept.Plain[e.Path]
 	return readable && old == string(e.Value)

@@ -3,16 +3,18 @@ package importer
 import (
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// assignedWord also finds the values in comments, and in files that do not parse.
-var assignedWord = regexp.MustCompile(`=[ \t]*["']?([^\s"']+)`)
+// assignment also finds the values in comments, and in files that do not parse.
+var assignment = lazyregexp.New(`(\w*)[ \t]*=[ \t]*["']?([^\s"']+)`)
 
 // KeysLeftIn returns the paths of the hidden keys with a receipt whose values a .env file holds, under any name.
 func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
@@ -23,18 +25,42 @@ func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []strin
 	for _, v := range env.Variables() {
 		values = append(values, v.Value)
 	}
-	for _, match := range assignedWord.FindAllSubmatch(text, -1) {
-		values = append(values, string(match[1]))
-		if u, err := url.Parse(string(match[1])); err == nil && u.Host != "" { // of a database or a webhook
+	for _, match := range assignment().FindAllSubmatch(text, -1) {
+		values = append(values, string(match[2]))
+		if u, err := url.Parse(string(match[2])); err == nil && u.Host != "" { // of a database or a webhook
 			password, _ := u.User.Password()
 			values = append(values, password, path.Base(u.Path))
 		}
 	}
 	for _, key := range hidden {
-		isKey := func(value string) bool { return HasReceipt(devDir, key, []byte(value)) }
+		receipt := readReceipt(devDir, key)
+		isKey := func(value string) bool { return receipt.matches([]byte(value)) }
 		if !slices.Contains(paths, key.GetPath()) && slices.ContainsFunc(values, isKey) {
 			paths = append(paths, key.GetPath())
 		}
 	}
 	return paths
+}
+
+// KeysNamedIn returns the paths of the hidden keys that KeysLeftIn may not recognize, and whose variables have a value in a .env file.
+func KeysNamedIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
+	text, _ := textfile.ReadRegular(file)
+	for _, match := range assignment().FindAllStringSubmatch(string(text), -1) {
+		name, value := match[1], match[2]
+		for _, key := range hidden {
+			b := key.GetBinding()
+			named := name == key.GetPath() || slices.Contains(serviceOf(key.GetPath(), b).Keys, name)
+			if named && mayBeKey(value, b) && !slices.Contains(paths, key.GetPath()) && !readReceipt(devDir, key).isConclusive() {
+				paths = append(paths, key.GetPath())
+			}
+		}
+	}
+	return paths
+}
+
+func mayBeKey(value string, b *hexrv1.Binding) bool {
+	if u, err := url.Parse(value); err == nil && u.Host != "" && targets.Database(b) != nil {
+		value, _ = u.User.Password()
+	}
+	return !isNoKey(value) && !strings.HasPrefix(value, "${")
 }

@@ -29,8 +29,20 @@ func receiptFiles(devDir string, v quarantine.Version) (file, legacy string) {
 	return fmt.Sprintf("%s.%d", legacy, v.GetVersion()), legacy
 }
 
+// putSuffix marks the receipt of a key that no import has checked against its server's variables.
+const putSuffix = ".put"
+
 // readReceipt returns nil if there is none.
 func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
+	file, _ := receiptFiles(devDir, v)
+	if r, err := os.ReadFile(file + putSuffix); err == nil {
+		return r
+	}
+	return readCheckedReceipt(devDir, v)
+}
+
+// readCheckedReceipt finds only those of a Recorder that is Checked.
+func readCheckedReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	file, legacy := receiptFiles(devDir, v)
 	if r, err := os.ReadFile(file); err == nil {
 		return r
@@ -41,8 +53,11 @@ func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	return nil
 }
 
-func (r receipt) write(devDir string, v quarantine.Version) error {
+func (r receipt) write(devDir string, v quarantine.Version, checked bool) error {
 	file, _ := receiptFiles(devDir, v)
+	if !checked {
+		file += putSuffix
+	}
 	if err := durable.MakeDir(filepath.Dir(file)); err != nil {
 		return err
 	}
@@ -51,10 +66,16 @@ func (r receipt) write(devDir string, v quarantine.Version) error {
 
 // HasReceipt reports whether a receipt shows that a version of a hidden key has this value.
 func HasReceipt(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
-	r := readReceipt(devDir, v)
+	return readReceipt(devDir, v).matches(value)
+}
+
+func (r receipt) matches(value []byte) bool {
 	return len(r) > sha256.Size && bytes.Equal(r, newReceipt(r[sha256.Size:], value))
 }
 
-func keepReceipt(devDir string, v quarantine.Version, value []byte) error {
-	return newReceipt([]byte(rand.Text()), value).write(devDir, v)
+// isConclusive reports whether a mismatch rules a value out. A hash of 0.3.0, whose salt ends in a space, may be an earlier version's.
+func (r receipt) isConclusive() bool { return len(r) > sha256.Size && r[len(r)-1] != ' ' }
+
+func (r Recorder) keepReceipt(v quarantine.Version, value []byte) error {
+	return newReceipt([]byte(rand.Text()), value).write(r.DevDir, v, r.Checked)
 }

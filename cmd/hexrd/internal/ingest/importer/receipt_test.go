@@ -23,7 +23,7 @@ func TestReleasedReceiptSurvivesARollback(t *testing.T) {
 	version := func(n uint64) *hexrv1.SecretInfo {
 		return &hexrv1.SecretInfo{Scope: "scope", Path: "K", Version: n, CreatedAt: &timestamppb.Timestamp{Nanos: 7}}
 	}
-	if err := readReceipt(dir, version(1)).write(dir, version(3)); err != nil {
+	if err := readReceipt(dir, version(1)).write(dir, version(3), false); err != nil {
 		t.Fatal(err)
 	}
 	for n, want := range map[uint64]bool{1: true, 2: false, 3: true} {

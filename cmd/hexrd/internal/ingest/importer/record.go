@@ -12,7 +12,10 @@ import (
 
 // Recorder notes in the dev cluster's directory what the user has stored. A hidden key gets a receipt, and a plain value stays
 // out of quarantine. The zero Recorder is for other clusters, and does nothing.
-type Recorder struct{ DevDir string }
+type Recorder struct {
+	DevDir  string
+	Checked bool // the keys' bindings fit the program's servers, so an import of the same key may skip it
+}
 
 // Put records a put.
 func (r Recorder) Put(ctx context.Context, stored *hexrv1.PutResponse, value []byte) error {
@@ -28,7 +31,7 @@ func (r Recorder) Import(ctx context.Context, entries ...*Entry) (err error) {
 		case e.Stored.GetBinding() == nil:
 			plain = append(plain, e.Stored)
 		case err == nil:
-			err = keepReceipt(r.DevDir, e.Stored, e.Value)
+			err = r.keepReceipt(e.Stored, e.Value)
 		}
 	}
 	return notRecorded(errors.Join(err, quarantine.Accept(ctx, r.DevDir, plain...)))
@@ -71,7 +74,7 @@ func (r Recorder) Rollback(ctx context.Context, c *client.Client, path string, o
 			original.CreatedAt = v.GetCreatedAt()
 		}
 	}
-	return done, notRecorded(errors.Join(err, readReceipt(r.DevDir, original).write(r.DevDir, done)))
+	return done, notRecorded(errors.Join(err, readReceipt(r.DevDir, original).write(r.DevDir, done, false)))
 }
 
 // Undelete restores a deleted secret, and records that no sandbox did so.

@@ -96,7 +96,7 @@ func (s *store) put(ctx context.Context, k *key, offers []offer) error {
 		return err
 	}
 	k.Binding = stored.GetBinding()
-	return importer.Recorder{DevDir: s.dir}.Put(ctx, stored, []byte(k.value))
+	return importer.Recorder{DevDir: s.dir, Checked: true}.Put(ctx, stored, []byte(k.value))
 }
 
 // recognizes reports whether a hidden key surely has this value.
