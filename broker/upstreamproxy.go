@@ -66,7 +66,7 @@ func (u Upstream) dialProxied(ctx context.Context, addr string) (net.Conn, error
 
 func (u Upstream) tunnelByName(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := u.tunnelTo(ctx, addr)
-	return conn, advise(err, "have it allow the host, or add the host's name to your shell's NO_PROXY or the broker's --upstream-no-proxy")
+	return conn, advise(err, egress.RefusedAdvice)
 }
 
 // dialFirst connects to the first allowed address that works. IPv4 comes first, since nothing tells whether the proxy has IPv6.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ A dev cluster does not isolate processes of the same user. Anyone who can read i
 directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if dev.InSandbox() {
+			if os.Getenv(dev.SandboxEnv) != "" { // a program that unsets it can run a cluster of its own
 				return exit.WrongUsage(dev.ErrInSandbox)
 			}
 			return nil

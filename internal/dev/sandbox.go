@@ -110,8 +110,14 @@ func (s Sandbox) mapPaths(change func(string) string) Sandbox {
 // SandboxEnv marks a sandbox. It only improves error messages, since the program can unset it.
 const SandboxEnv = "HEXR_SANDBOX"
 
-// InSandbox reports whether this process runs in a sandbox.
-func InSandbox() bool { return os.Getenv(SandboxEnv) != "" }
+// SandboxLink exists only in a sandbox, and leads to its run's files.
+const SandboxLink = "/.hexrd-sandbox"
+
+// InSandbox reports whether this process runs in a sandbox, even if a parent has cleared the environment.
+func InSandbox() bool {
+	_, err := os.Lstat(SandboxLink)
+	return err == nil || os.Getenv(SandboxEnv) != ""
+}
 
 // ErrInSandbox explains why a command cannot work in a sandbox.
 var ErrInSandbox = errors.New("the sandbox of `hexrd run` hides the dev cluster: run this command outside")

@@ -23,6 +23,9 @@ type Error string
 
 func (e Error) Error() string { return string(e) }
 
+// RefusedAdvice is the remedy for a host that a company's proxy refuses.
+const RefusedAdvice = "have it allow the host, or add the host's name to your shell's NO_PROXY or the broker's --upstream-no-proxy"
+
 const errURL Error = "the proxy's URL must be http://, https:// or socks5://[USER:PASSWORD@]HOST:PORT, with a percent-encoded user and password"
 
 var defaultPorts = map[string]string{"http": "80", "https": "443", "socks5": "1080", "socks5h": "1080"}

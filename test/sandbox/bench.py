@@ -26,10 +26,7 @@ def measure(sh: User, run: str) -> tuple[float, float]:
 
 def test_start(sh: User) -> None:
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  # to count the sidecar's CPU time too
-    samples = []
-    for _ in range(RUNS):
-        measure(sh, PLAIN)  # the first run after a sandbox also reads the audit
-        samples.append(measure(sh, PLAIN) + measure(sh, RUN))
+    samples = [measure(sh, PLAIN) + measure(sh, RUN) for _ in range(RUNS)]
     plain, plain_cpu, boxed, boxed_cpu = map(median, zip(*samples, strict=True))
     print(f"\nmedians of {RUNS}, load {os.getloadavg()[0]:.1f}")
     print(f"elapsed: {plain:.0f} ms without, {boxed:.0f} ms with the sandbox")

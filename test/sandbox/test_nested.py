@@ -1,5 +1,7 @@
 """`hexrd run` inside a sandbox, as agents start MCP servers."""
 
+import re
+
 import pytest
 from services import REAL
 from user import RUN, User
@@ -44,3 +46,27 @@ def test_what_stays_refused(sh: User) -> None:
     }.items():
         assert remedy in sh(f"{RUN} {line} -- true", code=2)
     sh(f"{RUN} --only COLOR -- test ! -e /.hexrd-sandbox/broker.sock")
+
+
+def test_the_broker_opens_no_other_host(sh: User) -> None:
+    for name in ("MINE", "OPENAI_API_KEY"):
+        assert "DENIED" in sh(
+            f"printf 12345678 | {RUN} -- hexrd put {name} --broker custom --to https://denied.test", code=4
+        )
+    sh("printf 12345678 | hexrd put THEIRS --agent dev/neighbor --broker custom --to https://denied.test")
+    script = """
+    proxy=${HTTPS_PROXY#http://hexrd:}
+    for key in OPENAI_API_KEY COLOR THEIRS; do
+        curl -sS http://${proxy#*@}/${proxy%@*}/denied.test/public -H "Authorization: Bearer hexr~$key"
+    done
+    """
+    sh.write("server.sh", script)
+    seen = sh(f"{RUN} -- env -i PATH=$PATH HOME=$HOME hexrd run -- sh server.sh")
+    assert re.findall(r'"reason":"(\w+)"', seen) == ["UNBOUND", "UNBOUND", "NOT_FOUND"], seen
+
+
+def test_a_refusal_names_the_remedy(sh: User) -> None:
+    said = sh(f"{RUN} -- sh -c 'hexrd run --only COLOR -- curl -s https://denied.test 2>&1; true'")
+    assert "hexrd project allow" in said
+    for command in ("project allow --reach denied.test", "project accept A"):
+        assert "outside" in sh(f"{RUN} -- env -i PATH=$PATH HOME=$HOME hexrd {command}", code=2)

@@ -104,3 +104,23 @@ def test_a_key_is_found_however_it_was_stored(sh: User) -> None:
     for command, n in (("put K --broker openai", 1), ("put K", 2), ("rollback K", 1), ("rotate K", 3)):
         sh(f"printf sk-left-{n} | hexrd {command} && echo X=sk-left-{n} >.env")
         assert "hidden K in" in sh(f"{RUN} -- true", code=2)
+
+
+def test_a_key_without_a_receipt_is_found_by_its_name(sh: User) -> None:
+    sdk = "hexrd dev exec /hexr/provisioner/dev/ann -- env -u HEXR_DEV_DIR hexrd"
+    sh(f"printf sk-left-1 | {sdk} put K --broker anthropic --agent dev/{sh.directory.name}")
+    for line, warns in (("K=", False), ("K=hexr~K", False), ("# ANTHROPIC_API_KEY=sk-left-1", True), ("K=sk-left-1", True)):
+        sh.write("api/.env", line)
+        assert ("may hold the hidden K." in sh.notices(f"{RUN} -- true")) == warns, line
+    sh("printf sk-left-2 | hexrd put K")
+    assert "may hold" not in sh.notices(f"{RUN} -- true")
+
+
+def test_an_sdks_put_is_held_only_until_the_last_sandbox_exits(sh: User) -> None:
+    sdk = f"hexrd dev exec dev/{sh.directory.name} -- env -u HEXR_DEV_DIR hexrd"
+    sh.start("run", f"{RUN} -- sh -c 'echo ready; read x'")
+    sh.expect("run", "ready")
+    sh(f"{RUN} -- true && printf red | {sdk} put COLOR")
+    sh.expect("run", "put COLOR", send="go")
+    sh(f"printf 9 | {sdk} put SIZE && {RUN} -- true")
+    assert sh(f"{PLAIN} -- {SHOW}") == ",9\n"

@@ -2,8 +2,8 @@
 //
 // Such a program has its agent's identity, so the cluster cannot tell it from the user. Before it starts, Begin therefore records
 // the audit's position in the agent's ledger. Every version that the agent writes from there on is held until it is accepted,
-// and the user's own commands accept what they write. The first command that finds no sandbox running stops following the audit.
-// Nothing depends on how a sandbox exits.
+// and the user's own commands accept what they write. The agent's last sandbox stops following the audit when it exits.
+// If it is killed, the next command that finds no sandbox running does so.
 //
 // Functions that take a devDir do nothing if it is empty, or if the agent never ran in a sandbox.
 package quarantine

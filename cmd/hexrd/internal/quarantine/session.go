@@ -24,12 +24,17 @@ type Session struct {
 // Begin holds what an agent writes from now on. The sandbox must lose its way to the cluster before Close, or when this process dies.
 func Begin(ctx context.Context, devDir string, agent hexrv1.ID) (*Session, error) {
 	s := &Session{file: fileOf(devDir, agent)}
-	if err := durable.MakeDir(filepath.Dir(s.file.name)); err != nil {
-		return nil, err
+	if !s.file.exists() {
+		if err := durable.MakeDir(filepath.Dir(s.file.name)); err != nil {
+			return nil, err
+		}
 	}
 	_, err := s.file.update(ctx, func(l *ledger) (err error) {
 		if !l.Open {
-			l.Next, l.Since = 0, time.Now().Add(-lookBack)
+			l.Next = 0
+			if time.Since(l.Since).Abs() > lookBack {
+				l.Since = time.Now().Add(-lookBack)
+			}
 		}
 		if err := s.file.readAudit(ctx, l); err != nil {
 			return err
@@ -45,10 +50,13 @@ func Begin(ctx context.Context, devDir string, agent hexrv1.ID) (*Session, error
 	return s, nil
 }
 
-// Report returns a line about what the agent has changed since Begin, if anything. It leaves the ledger open, because the
-// program's last put may still be on its way.
-func (s *Session) Report(ctx context.Context) []string {
-	l, err := s.file.update(ctx, func(l *ledger) error { return s.file.readAudit(ctx, l) })
+// Report returns a line about what the agent has changed since Begin, if anything. If none of the program's puts can still be on
+// its way, set drained. The agent's later writes are then not held, unless it has another sandbox.
+func (s *Session) Report(ctx context.Context, drained bool) []string {
+	if drained {
+		s.Close()
+	}
+	l, err := s.file.update(ctx, func(l *ledger) error { return s.file.settle(ctx, l) })
 	if err != nil {
 		return []string{fmt.Sprintf("warning: could not %v", err)}
 	}
@@ -62,5 +70,6 @@ func (s *Session) Report(ctx context.Context) []string {
 func (s *Session) Close() {
 	if s.running != nil {
 		_ = s.running.Close()
+		s.running = nil
 	}
 }

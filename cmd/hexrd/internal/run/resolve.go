@@ -46,7 +46,7 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 		return nil, err
 	}
 	r := &run{Options: o, choice: choice{ids: o.As}, who: caller.FromFlags(flags), roles: roles, proxy: o.Proxy != nil && *o.Proxy}
-	if sandbox.Inside() {
+	if dev.InSandbox() {
 		return r, r.nest(ctx, flags)
 	}
 	// A project's sandbox applies whatever the shell configures. Other clusters must work without a readable home, though.

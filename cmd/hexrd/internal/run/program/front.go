@@ -66,6 +66,7 @@ type front struct {
 	broker.FrontConfig
 	opts    FrontOptions
 	address string // host:port
+	socket  string // the broker's, for the first route
 	bases   baseURLs
 	leads   map[string]*hexrv1.Binding // whose leads the proxy requires, by path
 
@@ -91,12 +92,7 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 	if err := f.start(ctx); err != nil {
 		return Front{}, err
 	}
-	endpoints := f.listEndpoints()
-	var err error
-	if o.Confined {
-		endpoints.Broker, err = f.brokerSocket(ctx, cmp.Or(f.roles.main(), f.roles[0]).id.Tenant)
-	}
-	return Front{f.Env, endpoints}, err
+	return Front{f.Env, f.listEndpoints()}, nil
 }
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
@@ -129,6 +125,7 @@ func (f *front) brokerSocket(ctx context.Context, tenant string) (string, error)
 // routeOf says how the front sends a role's requests to its broker.
 func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error) {
 	socket, err := f.brokerSocket(ctx, r.id.Tenant)
+	f.socket = cmp.Or(f.socket, socket)
 	route := broker.FrontConfig{
 		Broker: f.opts.BrokerID, Token: r.token,
 		Dial: func(ctx context.Context) (net.Conn, error) {
@@ -158,7 +155,7 @@ func (f *front) start(ctx context.Context) error {
 		return err
 	}
 	f.Key, f.Unreplaced = f.opts.Lasting.password("proxy"), f.warnOfUnreplaced()
-	f.Failed = func(line string) { f.Say("%s", line) }
+	f.Failed = func(line string) { f.Say("%s", f.cfg.Nested.advise(line)) }
 	f.completeLeads()
 	refused := f.preferProxy()
 	if err := f.openDatabases(); err != nil {
@@ -203,7 +200,7 @@ func (f *front) warnOfUnreplaced() func(path, host string) {
 // listEndpoints uses only variables that becomeProxy has replaced, since the program can store any other.
 func (f *front) listEndpoints() Endpoints {
 	keys := f.roles.brokered()
-	e := Endpoints{Ports: []string{f.address}, Proxy: f.proxyURL(), Bound: boundServices(keys), CAs: f.Vars["SSL_CERT_FILE"], Dir: f.life.dir}
+	e := Endpoints{Ports: []string{f.address}, Proxy: f.proxyURL(), Broker: f.socket, Bound: boundServices(keys), CAs: f.Vars["SSL_CERT_FILE"], Dir: f.life.dir}
 	for _, key := range keys {
 		if t := targets.Database(key.GetBinding()); t != nil {
 			e.Ports, e.Databases = append(e.Ports, f.Postgres.Addr().String()), append(e.Databases, t.GetHost())

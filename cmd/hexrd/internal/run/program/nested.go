@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/egress"
 )
 
 // Nested describes a run inside a sandbox. It is zero for any other run.
@@ -17,6 +18,14 @@ type Nested struct {
 // withholdOwn removes the secrets that a borrowed identity must not pass on.
 func (n Nested) withholdOwn(all map[string]*hexrv1.SecretInfo) {
 	maps.DeleteFunc(all, func(_ string, s *hexrv1.SecretInfo) bool { return n.Borrowed && !strings.HasSuffix(s.GetScope(), "/*") })
+}
+
+// advise gives the report of a failed request the remedy that works in a sandbox.
+func (n Nested) advise(line string) string {
+	if n.Proxy == "" {
+		return line
+	}
+	return strings.Replace(line, egress.RefusedAdvice, "that proxy is the sandbox's, so the user can run `hexrd project allow --reach HOST[:PORT]` outside", 1)
 }
 
 // intercepted returns the services whose requests the front reads. In a sandbox they include those that --only withholds, since the

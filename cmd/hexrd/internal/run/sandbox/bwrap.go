@@ -38,7 +38,8 @@ type Host struct {
 	plan    *Plan
 	relays  *relays
 	opened  time.Time
-	watches []watch
+	nodes   drain
+	watches watches
 }
 
 // Open starts the relays outside, and prepares bubblewrap's command. PID 1 inherits control as ControlFD.
@@ -48,9 +49,13 @@ func (p *Plan) Open(ctx context.Context, control *os.File) (*Host, error) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdin, os.Stdout, os.Stderr, []*os.File{control}
 	h := &Host{Bwrap: cmd, plan: p, relays: newRelays(ctx), opened: time.Now()}
 	filter, err := seccompFilter()
-	err = errors.Join(err, p.checkMountPoints(), h.beginWatches(ctx), h.pass(filter), h.pass([]byte("0")))
+	err = errors.Join(err, p.checkMountPoints(), h.watches.begin(ctx, p), h.pass(filter), h.pass([]byte("0")))
 	for _, address := range p.Outbound {
-		err = errors.Join(err, h.relays.listen("unix", p.socket(address), toLoopback(address)))
+		dial := toLoopback(address)
+		if slices.Contains(p.Nodes, address) {
+			dial = h.nodes.wrap(dial)
+		}
+		err = errors.Join(err, h.relays.listen("unix", p.socket(address), dial))
 	}
 	if p.Workload != "" {
 		err = errors.Join(err, h.relays.listen("unix", p.socket(workloadSocket), toSocket(p.Workload)))
@@ -119,14 +124,15 @@ func (h *Host) publish(address string) error {
 	return nil
 }
 
-// Report returns what the user should know after the program has exited.
+// Report stops the relays, and returns what the user should know after the program has exited.
 func (h *Host) Report(ctx context.Context) []string {
+	h.relays.close()
 	lines := h.plan.refusals()
 	if changed := h.plan.changedRepositories(h.opened); len(changed) > 0 {
 		lines = append(lines, "warning: new or changed: "+strings.Join(changed, ", ")+
 			". Check or remove these before you use git here: even `git status` can run commands from a nested repository's settings")
 	}
-	return append(lines, h.reportWatches(ctx)...)
+	return append(lines, h.watches.report(ctx, !h.nodes.timedOut.Load())...)
 }
 
 // Close stops the relays, and then the watches.
@@ -135,9 +141,7 @@ func (h *Host) Close() {
 		_ = file.Close()
 	}
 	h.relays.close()
-	for _, w := range h.watches {
-		w.Close()
-	}
+	h.watches.close()
 }
 
 // Enter starts the relays inside. PID 1 calls it, and they last until that process exits.

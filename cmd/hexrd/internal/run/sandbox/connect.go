@@ -42,12 +42,12 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	}
 	p.Dir = e.Dir
 	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
-	p.Links[runLink] = e.Dir
+	p.Links[dev.SandboxLink] = e.Dir
 	if err := cmp.Or(p.protectHooks(ctx), p.keepWorktrees()); err != nil {
 		return err
 	}
 	p.summarize(e)
-	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, cluster.Addrs)
+	p.Proxy, p.Nodes, p.Outbound = e.Proxy, cluster.Addrs, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
 		bundle, err := os.ReadFile(cluster.BundleFile)
 		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e.Broker, cluster.Addrs)); err != nil {

@@ -9,7 +9,6 @@ import (
 )
 
 const (
-	runLink      = "/.hexrd-sandbox" // leads to Plan.Dir
 	brokerSocket = "broker.sock"
 	outerFile    = "outer.json"
 )
@@ -33,15 +32,9 @@ func (p *Plan) offerNestedRuns(broker string, nodes []string) error {
 	return os.WriteFile(filepath.Join(p.Dir, outerFile), text, 0o600)
 }
 
-// Inside is dev.InSandbox, but also works if a parent has cleared the environment.
-func Inside() bool {
-	_, err := os.Lstat(runLink)
-	return err == nil || dev.InSandbox()
-}
-
 // FindOuter returns the sandbox around this process, or false if there is none with an identity.
 func FindOuter() (o Outer, found bool) {
-	text, err := os.ReadFile(runLink + "/" + outerFile)
+	text, err := os.ReadFile(dev.SandboxLink + "/" + outerFile)
 	found = err == nil && json.Unmarshal(text, &o) == nil
 	return o, found
 }

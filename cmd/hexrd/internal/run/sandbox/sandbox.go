@@ -45,6 +45,7 @@ type Plan struct {
 
 	Reach     []string          // HOST:PORT that the proxy allows without a placeholder
 	Outbound  []string          // loopback addresses that lead to the same address outside
+	Nodes     []string          // those of Outbound that are the cluster's
 	Published []string          // loopback addresses that lead to the same port inside
 	Spare     []int             // published ports that may be busy
 	Workload  string            // the Workload API's socket; empty: the program has no identity

@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/gob"
 	"errors"
@@ -17,7 +16,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/durable"
 )
 
 // settingsNames are where coding agents and editors find commands to run. Git often ignores them, so no diff shows a change.
@@ -139,7 +137,7 @@ func snapshotDir() string { return filepath.Join(stateDir(), "snapshots") }
 
 func watchSettings(project, workDir string, hooks []string) (_ *settingsWatch, err error) {
 	w := &settingsWatch{before: takeSnapshot(project, workDir, hooks)}
-	if err := durable.MakeDir(snapshotDir()); err != nil {
+	if err := os.MkdirAll(snapshotDir(), 0o700); err != nil {
 		return nil, err
 	}
 	if w.file, err = os.CreateTemp(snapshotDir(), ""); err != nil {
@@ -151,10 +149,6 @@ func watchSettings(project, workDir string, hooks []string) (_ *settingsWatch, e
 		return nil, fmt.Errorf("record the project's settings: %w", err)
 	}
 	return w, nil
-}
-
-func (w *settingsWatch) Report(context.Context) []string {
-	return w.before.warning("while the sandbox ran")
 }
 
 // Close leaves the report to the next start if the user has closed the terminal.

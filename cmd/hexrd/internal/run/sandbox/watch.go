@@ -10,36 +10,41 @@ import (
 // reportTimeout bounds how long an exit waits for the cluster.
 const reportTimeout = 15 * time.Second
 
-// A watch follows something that a program can leave behind for a run outside.
-type watch interface {
-	Report(context.Context) []string // after the program has exited
-	Close()
+// watches follow what a program can leave behind for a run outside.
+type watches struct {
+	secrets  []*quarantine.Session // of each agent whose identity the program has
+	settings *settingsWatch
 }
 
-// beginWatches watches the project's settings, and the secrets of each agent whose identity the program has.
-func (h *Host) beginWatches(ctx context.Context) error {
-	p := h.plan
+func (w *watches) begin(ctx context.Context, p *Plan) (err error) {
 	if p.Workload != "" {
 		for _, agent := range p.Occupant.Agents {
 			session, err := quarantine.Begin(ctx, p.Occupant.DevDir, agent)
 			if err != nil {
 				return err
 			}
-			h.watches = append(h.watches, session)
+			w.secrets = append(w.secrets, session)
 		}
 	}
-	settings, err := watchSettings(p.Project, p.WorkDir, p.Hooks)
-	if err == nil {
-		h.watches = append(h.watches, settings)
-	}
+	w.settings, err = watchSettings(p.Project, p.WorkDir, p.Hooks)
 	return err
 }
 
-func (h *Host) reportWatches(ctx context.Context) (lines []string) {
+// report follows the program's exit. drained says that none of its calls can still reach the cluster.
+func (w *watches) report(ctx context.Context, drained bool) (lines []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
-	for _, w := range h.watches {
-		lines = append(lines, w.Report(ctx)...)
+	for _, session := range w.secrets {
+		lines = append(lines, session.Report(ctx, drained)...)
 	}
-	return lines
+	return append(lines, w.settings.before.warning("while the sandbox ran")...)
+}
+
+func (w *watches) close() {
+	for _, session := range w.secrets {
+		session.Close()
+	}
+	if w.settings != nil {
+		w.settings.Close()
+	}
 }
