@@ -142,6 +142,9 @@ func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, 
 	if put.GetVersion() != 1 || strings.Count(owner, "/") != 2 { // a tenant's scope is TENANT/*
 		return
 	}
+	if path.Dir(owner) == projectOf(cmd) { // nobody typed its name
+		return
+	}
 	agentScope := strings.TrimSuffix(put.GetScope(), path.Base(owner)) + "*"
 	for _, scope := range slices.Compact([]string{agentScope, put.GetScope()}) {
 		for s, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 2, IncludeDeleted: true}) {

@@ -61,5 +61,6 @@ func TestProjectRoles(t *testing.T) {
 		{"crew", `echo '@hexr_agent("crew", "dev")' >a.py; hexrd run` + own + " a.py", `\[own]`},
 		{"worktree", "hexrd project link dev/crew; hexrd project roles", "main,a,b\n$"},
 		{"crew/tests", "hexrd project roles --clear; cd ..; hexrd run" + own, `\[own]`},
+		{"solo", "hexrd project roles a; echo own | hexrd put OWN --scope a 2>&1 | grep -c mistyped || hexrd list --scope a", "\n0\n.*OWN"},
 	})
 }
