@@ -111,7 +111,11 @@ func (p *postgresFront) handle(ctx context.Context, program net.Conn, startup po
 
 // cancel passes a cancel request on. Like a server, it does not say whether the key was right.
 func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
-	if sender, ok := p.senders.Load(key); ok {
+	sender, ok := p.senders.Load(key)
+	if t := p.front.cfg.Tunnels; !ok && t != nil && t.lasting { // the port's previous front may have the session
+		sender, ok = p.front, true
+	}
+	if ok {
 		if resp, err := sender.(*Front).broker.RoundTrip(r); err == nil {
 			_ = resp.Body.Close()
 		}

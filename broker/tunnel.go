@@ -44,6 +44,7 @@ type Tunnels struct {
 	direct   *http.Transport // for requests that need no broker
 	upstream Upstream        // of direct
 	bridge   string          // the front's host name in containers; empty: it serves none
+	lasting  bool            // Persist was called
 	loadCAs  sync.Once
 	leads    requiredLeads
 	failures *failures // the front's

@@ -31,6 +31,7 @@ func (t *Tunnels) Persist(key *ecdsa.PrivateKey, bridge string) (err error) {
 		t.bridge, t.SameUser, t.Keyless, t.upstream.noLoopback = bridge, false, nil, true
 		t.Via(t.upstream)
 	}
+	t.lasting = true
 	t.ca, err = newTunnelCA(names, key)
 	return err
 }

@@ -34,3 +34,20 @@ func TestDevClusterAfterAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// TestLastingFrontAfterAnUpgrade follows the advice for a dev cluster that has no lasting fronts.
+func TestLastingFrontAfterAnUpgrade(t *testing.T) {
+	home := t.TempDir()
+	out := run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", `
+		exec 2>&1; mkdir ~/shop; cd ~/shop
+		hexrd() { "$new" "$@"; }
+		trap 'hexrd dev stop' EXIT
+		echo DB=value >.env
+		"$old" run --as dev/shop --import .env true
+		hexrd run --as dev/shop --import .env true
+		hexrd project env 2>said || eval "$(grep 'did not open' said | cut -d'`+"`"+`' -f2)"
+		. "$(hexrd project env)"; echo "DB is $DB"`)
+	if !strings.Contains(out, "DB is value") {
+		t.Errorf("the file lacks the variable: %s", out)
+	}
+}

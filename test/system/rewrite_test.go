@@ -90,3 +90,11 @@ func TestRewriteRefuses(t *testing.T) {
 		{"unsaved", "touch ~/state/hexrd-originals; write OPENAI_API_KEY=$key; rewrite || cat .env", "not rewritten: save the original.*=" + watchedKey},
 	})
 }
+
+func TestProjectEnvNamesValuesThatOnlyShellsRead(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	runRewriteSteps(t, []projectStep{
+		{"quotes", `write 'A_SECRET="it\047s $1"\nB_SECRET=$1'; rewrite; . "$(hexrd project env)"; echo "$A_SECRET"`, `characters in A_SECRET, so.*\nit's \$1\n$`},
+	})
+}

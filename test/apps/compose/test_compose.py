@@ -160,6 +160,43 @@ def test_services_keep_their_settings(sh: Shell) -> None:
     assert '"agent" has DATABASE_URL, but is not led' in sh("hexrd project compose node 2>&1")
 
 
+def test_commented_out_variables_reach_services(sh: Shell) -> None:
+    sh("echo 'OPENAI_BASE_URL=https://api.openai.com/v1\nMODELS=${OPENAI_BASE_URL}/models' >> .env && " + IMPORT)
+    script = "import asyncio, asyncpg, os; asyncio.run(asyncpg.connect(os.getenv('DB') or os.environ['DATABASE_URL']))"
+    command = ["python3", "-c", script + "; print(os.getenv('M'), os.getenv('MODELS'))"]
+    for line in ("DB=${DATABASE_URL}", "DATABASE_URL=${DATABASE_URL:?}", "DATABASE_URL=${DATABASE_URL:-postgres://db}"):
+        write_services(sh, "compose.yaml", migrate={"env_file": [], "environment": [line, "M=${MODEL}"], "command": command})
+        said = sh("hexrd project compose 2>&1")
+        [compose] = re.findall("`(docker compose.*) up -d`", said)
+        assert ("warning" in said) == ("--env-file" in compose) == (":-" not in line), said
+        assert sh(f"{compose} run migrate") == "small https://api.openai.com/v1/models\n"
+
+
+def test_connections_outlast_changes_and_floods(sh: Shell) -> None:
+    sh(IMPORT)
+    [run] = re.findall("`(docker run .*) IMAGE`", sh("hexrd project env --containers 2>&1"))
+    sh.start("held", f"{run} -i -v $PWD/held.py:/held.py tides python3 -u /held.py")
+    sh.expect("held", "connected")
+    for line in ("AUTH_SECRET=readable", f"STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']}"):
+        sh(f"echo {line} >> .env && {IMPORT} && hexrd project env --containers")
+        sh.expect("held", "both work", send="use")
+
+    sh.expect("held", "the last was refused", send="flood")
+    assert "fact-stripe" in sh(f"{run} tides {python(STRIPE)}")
+    assert "only 1024 from one address" in sh("hexrd project env --containers 2>&1")
+    sh("hexrd project env --containers --rotate")
+    sh.expect("held", "Traceback", send="use")
+    sh.kill("held")
+
+
+def test_the_sdk_explains_a_container(sh: Shell) -> None:
+    sh(IMPORT)
+    [run] = re.findall("`(docker run .*) IMAGE`", sh("hexrd project env --containers 2>&1"))
+    sdk = f"-v {PROJECT.parents[3]}/sdk/python/src:/sdk:ro -w /sdk"
+    get = """python3 -c 'from hexr.vault import VaultClient; VaultClient().get("A")'"""
+    assert "read the key from os.environ" in sh(f"{run} {sdk} tides {get}", code=1)
+
+
 def test_mistakes_are_explained(sh: Shell) -> None:
     assert "no service has a placeholder" in sh("hexrd project compose", code=2)
     assert "in no project" in sh("hexrd project compose agent", code=2)

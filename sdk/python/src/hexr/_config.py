@@ -19,8 +19,18 @@ def _program() -> str:
     return program if re.fullmatch(r"-m [\w.]+|[\w./][\w./-]*\.py", program) else "agent.py"
 
 
+def _how_to_run() -> str:
+    run = f"use `hexrd run -- python {_program()}` to start this program"
+    if os.environ.get("HEXR_HOOKS_DIR", "").startswith("/.hexrd/"):  # where `hexrd project compose` mounts its files
+        return (
+            "a container gets only variables from the dev cluster, and can't call the vault: "
+            f"read the key from os.environ, or {run} outside the container"
+        )
+    return f"{run} (in a test, use the hexr_secrets fixture before creating the client)"
+
+
 # What to do outside of any cluster.
-HOW_TO_RUN = f"use `hexrd run -- python {_program()}` to start this program (in a test, use the hexr_secrets fixture before creating the client)"
+HOW_TO_RUN = _how_to_run()
 _USE = "use https://node:7443, or node1:7443,node2:7443"
 
 

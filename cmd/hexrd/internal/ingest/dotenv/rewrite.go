@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -14,6 +15,17 @@ import (
 const commentedOut = "# set by hexrd: "
 
 var reference = lazyregexp.New(`\$\{([^}:]*)`)
+
+var assignmentLine = lazyregexp.New(`(?m)^[ \t]*(` + commentedOut + `)?(?:export[ \t]+)?(\w+)[ \t]*=`)
+
+// CommentedOut returns the variables that Rewrite has commented out in a file, and that no other line sets.
+func CommentedOut(text []byte) (names []string) {
+	set := map[string]bool{}
+	for _, line := range assignmentLine().FindAllStringSubmatch(string(text), -1) {
+		names, set[line[2]] = append(names, line[2]), set[line[2]] || line[1] == ""
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return set[name] })
+}
 
 // Change says what becomes of every assignment to a name. The zero value keeps them.
 type Change struct {

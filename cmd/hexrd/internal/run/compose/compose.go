@@ -41,7 +41,7 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	if err != nil {
 		return r, err
 	}
-	p, err := load(ctx, files.users)
+	p, err := load(ctx, fileFlags(files.users), standIns()...)
 	if err != nil {
 		return r, err
 	}
@@ -62,8 +62,12 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	if err := out.write(files.ours); err != nil {
 		return r, err
 	}
-	up := slices.Concat([]string{"docker", "compose"}, fileFlags(files.named), []string{"up", "-d"})
-	return Result{files.ours, chosen, words(up)}, out.verify(ctx, files, chosen)
+	merged, flags, err := out.merge(ctx, files, chosen)
+	if err != nil {
+		return r, err
+	}
+	up := slices.Concat([]string{"docker", "compose"}, flags, []string{"up", "-d"})
+	return Result{files.ours, chosen, words(up)}, out.verify(merged, files, chosen)
 }
 
 func (p project) choose(names []string) ([]string, error) {
@@ -87,12 +91,8 @@ func hasPlaceholder(vars map[string]string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(vars)), targets.IsPlaceholder)
 }
 
-// verify asks Compose what the services now get, since their own `environment` wins over any env_file.
-func (o override) verify(ctx context.Context, files files, chosen []string) error {
-	merged, err := load(ctx, files.named)
-	if err != nil {
-		return err
-	}
+// verify checks what the services now get, since their own `environment` wins over any env_file.
+func (o override) verify(merged project, files files, chosen []string) error {
 	for _, name := range slices.Sorted(maps.Keys(merged.Services)) {
 		env := merged.Services[name].Environment
 		if !slices.Contains(chosen, name) {

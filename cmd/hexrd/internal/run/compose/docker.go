@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -22,10 +23,15 @@ const dockerTimeout = time.Minute
 
 // docker returns the output of the user's docker command.
 func docker(ctx context.Context, args ...string) ([]byte, error) {
+	return dockerWith(ctx, nil, args)
+}
+
+// dockerWith is docker with defaults for the shell's variables.
+func dockerWith(ctx context.Context, defaults, args []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, dockerTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "docker", args...)
-	cmd.WaitDelay = time.Second
+	cmd.Env, cmd.WaitDelay = slices.Concat(defaults, os.Environ()), time.Second
 	out, err := cmd.Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok && args[0] != "compose" { // whose errors quote lines of .env
 		err = fmt.Errorf("%w: %s", err, hexrv1.Printable(strings.TrimSpace(string(failed.Stderr))))
@@ -88,14 +94,15 @@ type service struct {
 	NetworkMode                string            `json:"network_mode"`
 	ExtraHosts                 json.RawMessage   `json:"extra_hosts"` // a list or a map, depending on Compose's version
 	Environment                map[string]string // includes env_file
+	Healthcheck                struct{ Test []string }
 	Links, Entrypoint, Command []string
 	Networks                   map[string]struct{ Aliases []string }
 	Build                      struct{ Args map[string]string }
 }
 
-// load returns the services of all profiles. Without files, Compose chooses them.
-func load(ctx context.Context, files []string) (p project, _ error) {
-	out, err := docker(ctx, slices.Concat([]string{"compose"}, fileFlags(files), []string{"--profile", "*", "config", "--format", "json"})...)
+// load returns the services of all profiles.
+func load(ctx context.Context, flags []string, defaults ...string) (p project, _ error) {
+	out, err := dockerWith(ctx, defaults, slices.Concat([]string{"compose"}, flags, []string{"--profile", "*", "config", "--format", "json"}))
 	if err != nil {
 		return p, fmt.Errorf("%w. Run it to see why", err)
 	}

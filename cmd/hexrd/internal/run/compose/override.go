@@ -58,8 +58,9 @@ func (o override) add(ctx context.Context, name string) error {
 // emptyVariables returns those of the front's that a service sets to nothing, as with ${DATABASE_URL} and a rewritten .env.
 // Compose's !reset can't remove them from an `environment` that is a list.
 func (o override) emptyVariables(name string) (empty []string) {
+	unset := standIns()
 	for variable, value := range o.project.Services[name].Environment {
-		if value == "" && o.front.Vars[variable] != "" {
+		if (value == "" || slices.Contains(unset, variable+"="+value)) && o.front.Vars[variable] != "" {
 			empty = append(empty, variable)
 		}
 	}

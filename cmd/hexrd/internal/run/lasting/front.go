@@ -3,9 +3,7 @@ package lasting
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -20,30 +18,25 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-var errListen = errors.New("the project's front cannot listen. If another program has its port, add --rotate to choose new ones")
-
-// front is a front from when it opens until its state or secrets change.
+// front is a front from when it opens until its state or secrets change, and its connections have closed.
 type front struct {
 	state
-	dir     Dir
-	devDir  string
-	access  *program.Access
-	vars    map[string]string
-	notes   notes
-	cleanup []func()
+	dir    Dir
+	devDir string
+	access *program.Access
+	vars   map[string]string
+	notes  notes
+
+	listeners []*listener // for HTTP and PostgreSQL
+	stopWatch func()
+	cleanup   []func()
 }
 
 // open starts to serve, and reports each change of the agent's secrets. ctx bounds only open. Call close even after an error.
 func (f *front) open(ctx context.Context, changes chan<- struct{}) (err error) {
-	lasting := program.Lasting{Seed: f.Seed, Dir: f.dir.Public()}
+	lasting := program.Lasting{Seed: f.Seed, Dir: f.dir.Public(), HTTP: f.listeners[0], Postgres: f.listeners[1]}
 	if f.Containers {
 		lasting.Bridge = BridgeHost
-	}
-	if lasting.HTTP, err = f.listen(ctx, f.Ports[0]); err != nil {
-		return err
-	}
-	if lasting.Postgres, err = f.listen(ctx, f.Ports[1]); err != nil {
-		return err
 	}
 	if err := os.MkdirAll(lasting.Dir, 0o700); err != nil {
 		return err
@@ -62,6 +55,19 @@ func (f *front) open(ctx context.Context, changes chan<- struct{}) (err error) {
 		f.vars = f.hostVariables(opened.Env)
 	}
 	return errors.Join(f.writeFiles(), f.watch(ctx, changes))
+}
+
+// retire leaves new connections to the next front.
+func (f *front) retire() {
+	f.stopWatch()
+	f.notes.take() // they are outdated
+	for _, l := range f.listeners {
+		close(l.retired)
+	}
+}
+
+func (f *front) busy() bool {
+	return slices.ContainsFunc(f.listeners, func(l *listener) bool { return l.busy.Load() > 0 })
 }
 
 func (f *front) close() {
@@ -100,7 +106,7 @@ func (f *front) watch(ctx context.Context, changes chan<- struct{}) error {
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var watching sync.WaitGroup
-	f.cleanup = append(f.cleanup, watching.Wait, cancel)
+	f.stopWatch, f.cleanup = cancel, append(f.cleanup, watching.Wait, cancel)
 	watching.Go(func() {
 		defer func() { _ = c.Close() }()
 		for again := true; again; again = sleep.For(ctx, maxPause) { // a stream fails while the agent is blocked
@@ -119,31 +125,6 @@ func (f *front) watch(ctx context.Context, changes chan<- struct{}) error {
 	})
 	return nil
 }
-
-func (f *front) listen(ctx context.Context, port uint16) (net.Listener, error) {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(f.IP, fmt.Sprint(port)))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errListen, err)
-	}
-	f.cleanup = append(f.cleanup, func() { _ = l.Close() })
-	if f.Containers {
-		return bridgeListener{l, bridgeAddr(port)}, nil
-	}
-	return l, nil
-}
-
-// bridgeListener reports its address as containers know it.
-type bridgeListener struct {
-	net.Listener
-	addr bridgeAddr
-}
-
-func (l bridgeListener) Addr() net.Addr { return l.addr }
-
-type bridgeAddr uint16
-
-func (bridgeAddr) Network() string     { return "tcp" }
-func (port bridgeAddr) String() string { return fmt.Sprint(BridgeHost, ":", uint16(port)) }
 
 // notes keeps what a run would print, until a command fetches it. A front prints a bounded number of lines.
 type notes struct {

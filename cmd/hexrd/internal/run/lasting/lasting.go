@@ -5,6 +5,7 @@
 //	front.json   the project, the addresses, and the seed of all passwords and keys
 //	env          the variables, quoted for shells, Compose and dotenv libraries
 //	docker.env   the same without quotes, for `docker run`
+//	compose.env  those that --rewrite has commented out, for ${NAME} in a Compose file
 //	*.yaml       some of them again, as Compose files
 //	public/      CA files and hooks; containers mount only this
 //
@@ -50,6 +51,9 @@ func (d Dir) EnvFile() string { return filepath.Join(string(d), "env") }
 
 // DockerEnvFile has them without quotes. Only a front for containers has it.
 func (d Dir) DockerEnvFile() string { return filepath.Join(string(d), "docker.env") }
+
+// CommentedOutFile has those of CommentedOut. Only a front for containers has it.
+func (d Dir) CommentedOutFile() string { return filepath.Join(string(d), "compose.env") }
 
 // Public is a directory without secrets.
 func (d Dir) Public() string { return filepath.Join(string(d), "public") }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
@@ -27,6 +28,8 @@ type state struct {
 	IP         string    `json:"ip"`
 	Ports      [2]uint16 `json:"ports"` // for HTTP and PostgreSQL
 	Seed       string    `json:"seed"`
+
+	CommentedOut string `json:"commented_out,omitempty"` // names, separated by spaces; only for containers
 
 	// The shell's values, to which the hooks are added.
 	PythonPath  string `json:"python_path,omitempty"`
@@ -65,6 +68,8 @@ func (d Dir) update(ctx context.Context, p dev.Project, o Options) (s state, cha
 	if s.IP, s.Containers = cmp.Or(o.Bridge, loopback), o.Bridge != ""; !s.Containers {
 		shell := hooks.Load(environ.Shell().Without(hooks.Env), nil) // removes the hooks that direnv has loaded
 		s.PythonPath, s.NodeOptions = shell.Get("PYTHONPATH"), shell.Get("NODE_OPTIONS")
+	} else {
+		s.CommentedOut = strings.Join(CommentedOut(), " ")
 	}
 	data, err := json.Marshal(s)
 	if err != nil || s == before {

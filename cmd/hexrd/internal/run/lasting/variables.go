@@ -7,15 +7,19 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // hostVariables are those of `hexrd run --proxy`, without an identity. Under direnv, that would apply to hexrd's own commands too.
@@ -27,35 +31,74 @@ func (f *front) hostVariables(e program.Env) map[string]string {
 			vars[name] = value
 		}
 	}
-	if readable := slices.Sorted(maps.Keys(f.access.Readable())); len(readable) > 0 {
-		f.access.Say("the file holds the readable values of %s", notice.ShortList(readable))
+	var misread []string
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		if onlyForShells(vars[name]) {
+			misread = append(misread, name)
+		}
 	}
+	if len(misread) > 0 {
+		f.access.Say("warning: an IDE or a dotenv library may misread the special characters in %s, so load the file with a shell", notice.ShortList(misread))
+	}
+	f.sayReadable("the file holds", vars)
 	return vars
 }
 
-// containerVariables omit the readable values, since the Compose file decides which service gets which.
+func (f *front) sayReadable(subject string, vars map[string]string) {
+	stored := f.access.Readable()
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(stored)), func(name string) bool { return vars[name] == "" || vars[name] != stored[name] })
+	if len(names) > 0 {
+		f.access.Say("%s the readable values of %s", subject, notice.ShortList(names))
+	}
+}
+
+// CommentedOut returns the variables that --rewrite has taken out of the files of the working directory's project.
+func CommentedOut() (names []string) {
+	w, err := caller.LoadWorkplace()
+	if err != nil {
+		return nil // Ensure reports it
+	}
+	for _, p := range w.Nearest() {
+		for _, file := range p.Rewritten {
+			text, _ := textfile.ReadRegular(filepath.Join(p.Path(), file)) // the user may have removed it
+			names = append(names, dotenv.CommentedOut(text)...)
+		}
+	}
+	return names
+}
+
+func (s state) isCommentedOut(name string) bool {
+	return slices.Contains(strings.Fields(s.CommentedOut), name)
+}
+
+// containerVariables omit the readable values that .env still has, since the Compose file decides which service gets which.
 func (f *front) containerVariables(e program.Env) map[string]string {
 	vars := map[string]string{}
 	for name, value := range e.Vars {
-		if value != f.access.Readable()[name] && name != egress.SavedEnv && name != "GODEBUG" { // those two are for this machine
+		if f.isCommentedOut(name) || value != f.access.Readable()[name] && name != egress.SavedEnv && name != "GODEBUG" { // those two are for this machine
 			vars[name] = strings.ReplaceAll(value, f.dir.Public(), MountPoint)
 		}
 	}
 	direct := "127.0.0.1,localhost," + BridgeHost
 	vars["NO_PROXY"], vars["no_proxy"], vars["NODE_USE_ENV_PROXY"] = direct, direct, "1"
+	f.sayReadable("containers get", vars)
 	return vars
 }
 
 func (f *front) writeFiles() error {
-	var quoted, raw []byte
+	var quoted, raw, commentedOut []byte
 	for _, name := range slices.Sorted(maps.Keys(f.vars)) {
 		quoted = fmt.Appendf(quoted, "%s=%s\n", name, quote(f.vars[name]))
+		if f.isCommentedOut(name) {
+			commentedOut = fmt.Appendf(commentedOut, "%s=%s\n", name, quote(f.vars[name]))
+		}
 		if !strings.Contains(f.vars[name], "\n") {
 			raw = fmt.Appendf(raw, "%s=%s\n", name, f.vars[name])
 		}
 	}
 	if f.Containers {
-		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw), Front{f.dir, f.vars}.updateFragments()); err != nil {
+		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw),
+			replace(f.dir.CommentedOutFile(), commentedOut), Front{f.dir, f.vars}.updateFragments()); err != nil {
 			return err
 		}
 	}
@@ -76,6 +119,11 @@ func quote(value string) string {
 		return "'" + value + "'"
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(value) + `"`
+}
+
+// onlyForShells reports whether python-dotenv would read another value from quote's result.
+func onlyForShells(value string) bool {
+	return strings.Contains(value, "${") || quote(value)[0] == '"' && strings.ContainsAny(value, "$`")
 }
 
 // publish lets any user of a container read a directory. Its parents keep out this machine's other users.

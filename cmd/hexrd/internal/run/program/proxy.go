@@ -1,6 +1,7 @@
 package program
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/x509"
 	"fmt"
@@ -117,8 +118,11 @@ func (f *front) writeCertificates(name string, certificates []byte) (string, err
 	if err != nil {
 		return "", err
 	}
-	file := filepath.Join(dir, trust.RunPrefix+name)
-	if err := os.WriteFile(file, slices.Concat(certificates, f.databaseCert), 0o600); err != nil {
+	file, text := filepath.Join(dir, trust.RunPrefix+name), slices.Concat(certificates, f.databaseCert)
+	if before, err := os.ReadFile(file); err == nil && bytes.Equal(before, text) { // a lasting front's programs may be reading it
+		return file, nil
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
 		return "", fmt.Errorf("write the run's CA file: %w", err)
 	}
 	return file, nil
