@@ -38,6 +38,8 @@ type postgresFront struct {
 	front *Front
 	// senders has the *Front of each open session, by postgres.Key. A cancel request has no password that could name its role.
 	senders sync.Map
+	// unknown admits one cancel request without a known session at a time, so that strangers can't use up the broker's connections.
+	unknown sync.Mutex
 }
 
 // serve accepts connections until ctx ends, and closes l.
@@ -113,6 +115,8 @@ func (p *postgresFront) handle(ctx context.Context, program net.Conn, startup po
 func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
 	sender, ok := p.senders.Load(key)
 	if t := p.front.cfg.Tunnels; !ok && t != nil && t.lasting { // the port's previous front may have the session
+		p.unknown.Lock()
+		defer p.unknown.Unlock()
 		sender, ok = p.front, true
 	}
 	if ok {

@@ -197,6 +197,17 @@ def test_the_sdk_explains_a_container(sh: Shell) -> None:
     assert "read the key from os.environ" in sh(f"{run} {sdk} tides {get}", code=1)
 
 
+def test_running_the_command_again(sh: Shell) -> None:
+    before = sh(f"{IMPORT} && hexrd project compose agent notes >&2 && grep OPENAI .env")
+    assert "for agent, notes:" in sh("hexrd project compose")
+    write_services(sh, "docker-compose.override.yml", notes={"env_file": [], "hostname": "mine"})
+    assert "for agent, notes:" in sh("hexrd project compose")
+    assert "hostname: mine" in sh("docker compose config")
+    assert "for agent:" in sh("hexrd project compose agent")
+    paste = f"sed -i '/^OPENAI/s/=.*/={KEYS['OPENAI_API_KEY']}2/' .env"
+    assert sh(f"{paste} && {IMPORT} && grep OPENAI .env") == before, "running containers have this placeholder"
+
+
 def test_mistakes_are_explained(sh: Shell) -> None:
     assert "no service has a placeholder" in sh("hexrd project compose", code=2)
     assert "in no project" in sh("hexrd project compose agent", code=2)

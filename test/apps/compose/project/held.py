@@ -27,7 +27,7 @@ def search() -> bytes:
 
 def is_served(connection: socket.socket) -> bool:
     with contextlib.suppress(ConnectionError):
-        connection.sendall(b"GET / HTTP/1.1\r\nHost: front\r\n\r\n")
+        connection.sendall(b"CONNECT front:443 HTTP/1.1\r\nHost: front\r\n\r\n")  # stays open after the 407
         return connection.recv(1) != b""
     return False
 

@@ -4,6 +4,7 @@ package compose
 import (
 	"context"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
@@ -19,7 +20,7 @@ import (
 type Options struct {
 	Caller   caller.Config
 	Files    []string // empty: as Compose chooses
-	Services []string // empty: those with a placeholder
+	Services []string // empty: those with a placeholder, and those chosen before
 	Rotate   bool
 }
 
@@ -45,7 +46,7 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	if err != nil {
 		return r, err
 	}
-	chosen, err := p.choose(o.Services)
+	chosen, err := p.choose(o.Services, files.chosenBefore())
 	if err != nil {
 		return r, err
 	}
@@ -62,6 +63,12 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	if err := out.write(files.ours); err != nil {
 		return r, err
 	}
+	if files.stale != "" {
+		if err := os.Remove(files.stale); err != nil {
+			return r, err
+		}
+		out.Say("removed hexrd's %q, which hid your own override file", files.stale)
+	}
 	merged, flags, err := out.merge(ctx, files, chosen)
 	if err != nil {
 		return r, err
@@ -70,7 +77,7 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	return Result{files.ours, chosen, words(up)}, out.verify(merged, files, chosen)
 }
 
-func (p project) choose(names []string) ([]string, error) {
+func (p project) choose(names, before []string) ([]string, error) {
 	all := slices.Sorted(maps.Keys(p.Services))
 	for _, name := range names {
 		if !slices.Contains(all, name) {
@@ -78,7 +85,7 @@ func (p project) choose(names []string) ([]string, error) {
 		}
 	}
 	chosen := slices.DeleteFunc(all, func(name string) bool {
-		return !slices.Contains(names, name) && (len(names) > 0 || !hasPlaceholder(p.Services[name].Environment))
+		return !slices.Contains(names, name) && (len(names) > 0 || !slices.Contains(before, name) && !hasPlaceholder(p.Services[name].Environment))
 	})
 	if len(chosen) == 0 {
 		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env --proxy --rewrite -- true` first. " +

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -28,6 +30,7 @@ var (
 type files struct {
 	users []string
 	ours  string
+	stale string   // an earlier one of ours, which Compose would load instead of the user's override file
 	named []string // what Compose needs after -f; nil if it finds all by itself
 }
 
@@ -37,11 +40,15 @@ func findFiles(given []string) (files, error) {
 		given = strings.Split(list, cmp.Or(os.Getenv("COMPOSE_PATH_SEPARATOR"), ":"))
 	}
 	users := slices.DeleteFunc(slices.Clone(given), isOurs)
+	var stale string
 	for dir := "."; len(users) == 0; dir = filepath.Join(dir, "..") {
 		base, override := usersFile(dir, baseNames...), usersFile(dir, overrideNames...)
 		switch {
 		case base != "" && override != "":
 			users = []string{base, override}
+			if file := filepath.Join(dir, "compose.override.yaml"); isOurs(file) {
+				stale = file
+			}
 		case base != "":
 			return files{users: []string{base}, ours: filepath.Join(dir, "compose.override.yaml")}, nil
 		case filepath.Dir(caller.Absolute(dir)) == caller.Absolute(dir), !filepath.IsAbs(caller.Absolute(dir)):
@@ -52,7 +59,20 @@ func findFiles(given []string) (files, error) {
 	if usersFile("", ours) != "" {
 		return files{}, exit.Usagef("hexrd did not write %q, and will not replace it: rename it", ours)
 	}
-	return files{users, ours, append(slices.Clone(users), ours)}, nil
+	return files{users, ours, stale, append(slices.Clone(users), ours)}, nil
+}
+
+// chosenBefore returns the services that hexrd's existing file leads to the front.
+func (f files) chosenBefore() (names []string) {
+	var before struct{ Services map[string]addition }
+	text, _ := textfile.ReadRegular(cmp.Or(f.stale, f.ours))
+	_ = yaml.Unmarshal(text, &before) // a missing or damaged file has none
+	for name, a := range before.Services {
+		if len(a.EnvFile) > 0 {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // usersFile returns the first of the files that exists and is not hexrd's.
