@@ -33,6 +33,15 @@ func newSmallDisk(t *testing.T) *smallDisk {
 	return &smallDisk{t, dir, filepath.Join(dir, "ballast")}
 }
 
+// newFollowerDisk has room for a log segment even with 1 % free. A node that loses an election may have to drop its last
+// entries, and raft-wal then allocates 64 MiB.
+func newFollowerDisk(t *testing.T) *smallDisk {
+	t.Helper()
+	dir := t.TempDir()
+	testdisk.MountImage(t, dir, "32G")
+	return &smallDisk{t, dir, filepath.Join(dir, "ballast")}
+}
+
 // leave makes the ballast as large as leaves that share free, in percent.
 func (d *smallDisk) leave(percent float64) {
 	d.t.Helper()
@@ -44,9 +53,7 @@ func (d *smallDisk) leave(percent float64) {
 		d.t.Fatal(err)
 	}
 	size := int((float64(st.Bavail) - percent/100*float64(st.Blocks)) * float64(st.Bsize))
-	if err := os.WriteFile(d.ballast, make([]byte, max(size, 0)), 0o600); err != nil {
-		d.t.Fatal(err)
-	}
+	testdisk.Run(d.t, "fallocate", "-l", fmt.Sprint(max(size, 1)), d.ballast)
 }
 
 func isLow(err error) bool {
@@ -127,7 +134,7 @@ func TestOneDiskIsLow(t *testing.T) {
 	t.Parallel()
 	disks := map[string]*smallDisk{}
 	cluster := testcluster.Start(t, 3, func(id string, c *server.Config) {
-		disks[id] = newSmallDisk(t)
+		disks[id] = newFollowerDisk(t)
 		c.DataDir = filepath.Join(disks[id].dir, "data")
 	})
 	all := cluster.Client(bot)

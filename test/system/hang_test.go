@@ -1,8 +1,6 @@
 package system
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,40 +9,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
-
-// fileSystem mounts a file system of its own at dir, for as long as the test runs.
-func fileSystem(t *testing.T, dir, size string) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount a file system")
-	}
-	for _, tool := range []string{"mkfs.ext4", "mount", "umount", "fsfreeze"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed", tool)
-		}
-	}
-	image := filepath.Join(t.TempDir(), "image")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	shell(t, "truncate", "-s", size, image)
-	shell(t, "mkfs.ext4", "-q", image)
-	if out, err := exec.Command("mount", "-o", "loop", image, dir).CombinedOutput(); err != nil {
-		t.Skipf("a file system can't be mounted here: %s", out)
-	}
-	t.Cleanup(func() {
-		_ = exec.Command("fsfreeze", "-u", dir).Run()
-		shell(t, "umount", dir)
-	})
-}
-
-func shell(t *testing.T, name string, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v: %s", name, err, out)
-	}
-}
 
 // TestHangingDisk freezes the leader's disk (hashicorp/raft#503). Another node must take over, and the old leader must
 // say why it ends. Once the disk works again, a plain start must bring it back.
@@ -53,7 +19,7 @@ func TestHangingDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "nodes", "n1", "data")
-	fileSystem(t, data, "256M")
+	testdisk.MountImage(t, data, "256M")
 	c := testcluster.StartProcesses(t, dev.Config{Dir: dir, Program: binary(t)})
 	d := disks{t, c, dir}
 	bot := c.Client("acme/bot")
@@ -77,14 +43,14 @@ func TestHangingDisk(t *testing.T) {
 	})
 	put()
 	said := d.said("n1")
-	shell(t, "fsfreeze", "-f", data)
+	testdisk.Run(t, "fsfreeze", "-f", data)
 	begin := time.Now()
 	put() // through whoever leads by then
 	t.Logf("the first put was acknowledged %s after the disk began to hang", time.Since(begin).Round(time.Millisecond))
 	testcluster.Until(t, "another leader", func() bool { id := leads(); return id != "" && id != "n1" })
 	testcluster.Until(t, "n1 to say why", func() bool { return strings.Contains(said(), "disk failed or hangs") })
 	put()
-	shell(t, "fsfreeze", "-u", data)
+	testdisk.Run(t, "fsfreeze", "-u", data)
 	testcluster.Until(t, "n1 to end", func() bool { return !d.running("n1") })
 	if strings.Contains(said(), "goroutine ") {
 		t.Errorf("n1 panicked:\n%s", said())
