@@ -130,5 +130,21 @@ def test_langgraph_loads_the_rewritten_file(services: Services, tmp_path: Path, 
     assert len(re.findall("hexrd: .*", terminal)) <= 1
 
 
+def test_pm2_is_already_running(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    """The servers are then children of pm2's daemon, and no descendants of the run."""
+    app = next(app for app in APPLICATIONS if app.project == "pm2")
+    if app.project not in pytestconfig.getoption("project"):
+        pytest.skip("not in APP")
+
+    with app.checkout(tmp_path) as sh:
+        try:
+            sh("sed -i 's/ -i 2//' package.json")  # cluster mode sets variables only after Node has started
+            sh("npx pm2 ping && hexrd run --import .env --proxy -- true && rm .env")
+            result, _ = app.run(sh, "hexrd run --")
+        finally:
+            sh("hexrd dev stop")
+    assert result == app.expected
+
+
 def real_keys(text: str) -> set[str]:
     return {name for name, key in KEYS.items() if key in text}

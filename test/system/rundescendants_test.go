@@ -38,6 +38,13 @@ func TestRunServesDescendants(t *testing.T) {
 			testcluster.Until(t, "the sidecar exits", func() bool { return !isRunning(file) })
 		})
 	}
+	t.Run("running daemon", func(t *testing.T) { // it starts the server with its client's environment, as pm2 does
+		runSteps(t, home, []projectStep{
+			{".", `mkfifo order started; (read x <order; . ./saved; sh -c 'echo >started; read x <go; ~/call a.test >answer 2>&1; true' &) >/dev/null 2>&1 &
+				. ~/setup; hexrd run sh -c 'export -p >saved; echo >order; read x <started; echo done'`, "done\n$"},
+			{".", "echo >go; cat answer", "^accepted by a.test\n$"},
+		})
+	})
 	t.Run("closed terminal", func(t *testing.T) { // the exit of a session's leader hangs it up
 		inTerminal(t, append(homeEnvironment(home), "HOME="+home), `cd; . ./setup; exec "$0" run sh -c 'trap "" HUP; sh server >/dev/null 2>&1 &'`)
 		runSteps(t, home, []projectStep{{".", "echo >go; cat answer", "^accepted by a.test\n$"}})

@@ -1,12 +1,16 @@
 package launch
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 // mark is a number that a program's descendants inherit. The sidecar is not their ancestor, so it cannot adopt orphans, and a
@@ -15,6 +19,18 @@ import (
 type mark uint64
 
 func newMark() mark { return mark(1<<30 | rand.Uint64N(1<<30)) }
+
+// markEnv also marks a process that a running daemon, such as pm2, starts with the program's environment.
+const markEnv = "HEXRD_RUN_MARK"
+
+func (m mark) addTo(env environ.List) []string {
+	return env.With(map[string]string{markEnv: fmt.Sprint(m)})
+}
+
+// isIn searches an environment in the kernel's format.
+func (m mark) isIn(env []byte) bool {
+	return bytes.Contains(env, fmt.Appendf(nil, "%s=%d\x00", markEnv, m))
+}
 
 // maxListings bounds a search on a machine where processes keep exiting.
 const maxListings = 1000
