@@ -63,6 +63,9 @@ func TestClients(t *testing.T) {
 			if err != nil || strings.Contains(out, secretPart) {
 				t.Fatalf("the import did not hide the key: %v\n%s", err, out)
 			}
+			if err := os.Remove(filepath.Join(p.dir, "keys")); err != nil { // as the import advises
+				t.Fatal(err)
+			}
 			for _, c := range s.Clients {
 				if !strings.Contains(warnings(out), c.Remedy) {
 					t.Errorf("the import did not mention %q", c.Remedy)
