@@ -183,6 +183,10 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_NOT_ROTATABLE:      invalid("this secret is an OAuth grant, which brokers renew: replace it with `hexrd connect`"),
 	fsmpb.Reason_REASON_NO_GRANT:           invalid("this secret is not an OAuth grant with a refresh token. If its value is a client secret, put the new one as the value"),
 
+	fsmpb.Reason_REASON_OWN_SCOPES_ONLY: errDenied.With("only provisioners and operators can list all scopes: `hexrd list` shows an agent's own"),
+	fsmpb.Reason_REASON_SCOPES_NOT_INDEXED: refusal.NotYet.With(
+		"the cluster is still indexing the secrets from before its upgrade, so the list would be incomplete: retry in a minute"),
+
 	fsmpb.Reason_REASON_NO_EARLIER_VERSION: errNotFound.With("this secret has no such earlier version: `hexrd versions` lists those that are kept"),
 	fsmpb.Reason_REASON_BINDING_CHANGED: refusal.New(codes.FailedPrecondition, "BINDING_CHANGED",
 		"that version's binding is unknown or allows more than today's, so nothing was changed. Until `hexrd upgrade finish` sets feature level 3, both must be equal. "+

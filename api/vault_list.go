@@ -17,29 +17,26 @@ import (
 // own store.
 func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexrv1.ListResponse, error) {
 	c := callOf(ctx)
-	prefix, err := fsm.ParsePrefix(req.GetPrefix())
+	op, err := listOp(c, req)
 	if err != nil {
-		return nil, invalid("prefix: " + err.Error())
+		return nil, err
 	}
-	scope, allOverdue := "", req.GetOverdue() && req.GetScope() == "" && c.caller.Class == fsm.ClassOperator
-	if !allOverdue {
-		if scope, err = readScope(c, req.GetScope()); err != nil {
-			return nil, err
-		}
+	pages := pageTokens{v.replica.Keys(), "list\x00" + c.caller.ID + "\x00" + op.GetPrefix() + "\x00" + op.GetScope()}
+	if op.GetAllScopes() {
+		pages.query += "\x00all scopes"
 	}
-	pages := pageTokens{v.replica.Keys(), "list\x00" + c.caller.ID + "\x00" + prefix + "\x00" + scope}
 	after, err := pages.open(req.GetPageToken())
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := v.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_List{List: &fsmpb.List{Prefix: prefix, Scope: scope, AllOverdue: allOverdue}}})
+	r, _, err := v.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_List{List: op}})
 	if err != nil {
 		return nil, err
 	}
 	q := fsm.ListQuery{
-		TrustDomain: v.replica.trustDomain, Now: v.replica.Store().State().Time, Scopes: r.GetListGrant().GetScopes(), Prefix: prefix, After: after,
+		TrustDomain: v.replica.trustDomain, Now: v.replica.Store().State().Time, Scopes: r.GetListGrant().GetScopes(), Prefix: op.GetPrefix(), After: after,
 		Limit: pageSize(req.GetPageSize()), IncludeDeleted: req.GetIncludeDeleted(),
-		Overdue: req.GetOverdue(), AllOverdue: allOverdue, Folders: req.GetFolders(),
+		Overdue: req.GetOverdue(), AllOverdue: op.GetAllOverdue(), AllScopes: op.GetAllScopes(), Folders: req.GetFolders(),
 	}
 	var page fsm.ListPage
 	err = v.scans.Run(ctx, c.permit, func() (_ int, err error) {
@@ -58,6 +55,29 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 	}
 	resp.NextPageToken, err = pages.seal(page.Next)
 	return resp, err
+}
+
+// listOp returns what the log must grant for a request.
+func listOp(c *call, req *hexrv1.ListRequest) (*fsmpb.List, error) {
+	prefix, err := fsm.ParsePrefix(req.GetPrefix())
+	if err != nil {
+		return nil, invalid("prefix: " + err.Error())
+	}
+	op := &fsmpb.List{Prefix: prefix, AllScopes: req.GetAllScopes()}
+	noTenant := req.GetScope() == "" && c.caller.Class == fsm.ClassOperator
+	switch {
+	case op.AllScopes && req.GetFolders():
+		err = invalid("folders: it cannot be combined with all_scopes")
+	case op.AllScopes && noTenant:
+		err = invalid("scope: an operator belongs to no tenant, so name one, as in `hexrd list --all-scopes --tenant TENANT`")
+	case op.AllScopes && req.GetScope() == "":
+		op.Scope = fsm.Scope{TrustDomain: c.caller.TrustDomain, Tenant: c.caller.Tenant}.String()
+	case req.GetOverdue() && noTenant:
+		op.AllOverdue = true
+	default:
+		op.Scope, err = readScope(c, req.GetScope())
+	}
+	return op, err
 }
 
 func secretInfo(secret *fsmpb.Secret) *hexrv1.SecretInfo {

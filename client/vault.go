@@ -157,6 +157,10 @@ type ListOptions struct {
 	PageSize       uint32
 	IncludeDeleted bool
 	Overdue        bool // only those whose rotation is overdue
+
+	// AllScopes also lists every scope that is narrower than Scope, in the order of scope, then path. Without a Scope, a provisioner
+	// gets its whole tenant. It is not for agents, and needs feature level 3.
+	AllScopes bool
 }
 
 // List iterates over metadata, page by page. It ends with an error where one
@@ -164,7 +168,13 @@ type ListOptions struct {
 func (c *Client) List(ctx context.Context, o ListOptions) iter.Seq2[*hexrv1.SecretInfo, error] {
 	return func(yield func(*hexrv1.SecretInfo, error) bool) {
 		req := &hexrv1.ListRequest{
-			Prefix: o.Prefix, Scope: o.Scope, PageSize: o.PageSize, IncludeDeleted: o.IncludeDeleted, Overdue: o.Overdue,
+			Prefix: o.Prefix, Scope: o.Scope, PageSize: o.PageSize, IncludeDeleted: o.IncludeDeleted, Overdue: o.Overdue, AllScopes: o.AllScopes,
+		}
+		if o.AllScopes {
+			if err := c.requireLevel(ctx, 3); err != nil {
+				yield(nil, err)
+				return
+			}
 		}
 		for {
 			resp, err := c.vault().List(ctx, req)

@@ -87,6 +87,7 @@ func (x *access) bootstrap(op *fsmpb.Bootstrap) *fsmpb.Result {
 		return because(conflict(), fsmpb.Reason_REASON_HAS_CLUSTER)
 	}
 	x.st.TrustDomain, x.st.Level = op.GetTrustDomain(), op.GetLevel()
+	x.st.ScopesIndexed = x.st.Level >= 3
 	x.st.setMember(&fsmpb.Member{Id: m.GetId(), Address: m.GetAddress(), AuditKey: m.GetAuditKey()})
 	for _, k := range op.GetKeys() {
 		x.st.addKey(&fsmpb.Key{

@@ -13,7 +13,8 @@ const pagePaths = 32
 
 // directory is a scope's ordered set of paths: those of its records that are listed,
 // deleted ones too. It is a B+tree, so that a put changes one page, a listing by prefix
-// reads the pages that it shows, and each row is small however many paths there are. overdue.go uses one for record keys.
+// reads the pages that it shows, and each row is small however many paths there are. overdue.go uses one for record keys,
+// and scopeindex.go for scopes.
 type directory struct {
 	t   Tx
 	key []byte
@@ -30,6 +31,8 @@ func pageKey(directory []byte, number uint64) []byte {
 func (d directory) set(number uint64, p *fsmpb.Page) {
 	d.t.Set(TableDirectory, pageKey(d.key, number), p)
 }
+
+func (d directory) empty() bool { return !d.t.Get(TableDirectory, pageKey(d.key, 0), nil) }
 
 // childFor is the position of the child that a path belongs to; of a leaf it means nothing.
 func childFor(p *fsmpb.Page, path string) int {

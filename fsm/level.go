@@ -215,6 +215,15 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Secret.client_secret":     2,
 	"hexr.fsm.v1.REASON_NO_GRANT":          2,
 
+	// Listing all scopes
+	"hexr.fsm.v1.List.all_scopes":           3,
+	"hexr.fsm.v1.Access.index_scopes":       3,
+	"hexr.fsm.v1.IndexScopes.scopes":        3,
+	"hexr.fsm.v1.IndexScopes.complete":      3,
+	"hexr.fsm.v1.Meta.scopes_indexed":       3,
+	"hexr.fsm.v1.REASON_OWN_SCOPES_ONLY":    3,
+	"hexr.fsm.v1.REASON_SCOPES_NOT_INDEXED": 3,
+
 	// Moves
 	"hexr.fsm.v1.Member.moved_at":          3,
 	"hexr.fsm.v1.MemberAnnounce.moved_at":  3,

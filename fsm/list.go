@@ -14,6 +14,9 @@ import (
 // list only grants the scopes, or all overdue secrets. The node that was asked then reads the listing from its own store, at this
 // entry or a later one.
 func (x *access) list(op *fsmpb.List) *fsmpb.Result {
+	if op.GetAllScopes() {
+		return x.grantAllScopes(op.GetScope())
+	}
 	if !op.GetAllOverdue() {
 		return x.grantScopes(op.GetScope())
 	}
@@ -57,9 +60,10 @@ type ListQuery struct {
 	AllOverdue     bool // the overdue secrets of all scopes; Scopes is empty
 	Overdue        bool // only those whose rotation is overdue
 	Folders        bool // paths with a slash after Prefix appear only as their folder
+	AllScopes      bool // also the scopes that are narrower than the one in Scopes; it ignores Folders
 }
 
-// ListPage is a page of metadata in the order of path, then scope; never values.
+// ListPage is a page of metadata in the order of path, then scope (with AllScopes: scope, then path); never values.
 // An empty Next ends the listing.
 type ListPage struct {
 	Secrets []*fsmpb.Secret
@@ -97,6 +101,9 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 	if q.AllOverdue {
 		return listOverdue(r, q), nil
 	}
+	if q.AllScopes {
+		return listAllScopes(ctx, r, q)
+	}
 	after, err := parseListKey(q.After)
 	if err != nil {
 		return ListPage{}, err
@@ -119,7 +126,7 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 			}
 			after = p
 			page.Looked++
-			secret := l.secret(p)
+			secret := l.secret(q.Scopes[p.scope], p.path)
 			if secret == nil {
 				continue
 			}
@@ -175,12 +182,12 @@ func (l lister) paths(scope, from string, inclusive bool, limit int) (paths []st
 }
 
 // secret is the metadata of a key; nil where it is not to be shown.
-func (l lister) secret(p listKey) *fsmpb.Secret {
-	scope, err := parseFullScope(l.q.Scopes[p.scope], l.q.TrustDomain)
+func (l lister) secret(fullScope, path string) *fsmpb.Secret {
+	scope, err := parseFullScope(fullScope, l.q.TrustDomain)
 	if err != nil {
 		return nil
 	}
-	r := readRecord(l.r, recordKey(l.r, scope, p.path), l.q.TrustDomain)
+	r := readRecord(l.r, recordKey(l.r, scope, path), l.q.TrustDomain)
 	if r == nil || !r.listState().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}

@@ -104,6 +104,7 @@ var operations = map[protoreflect.Name]operation{
 	"member_leave":     {audit.OpMemberLeave, nodes, false, validateNothing, on((*fsmpb.Access).GetMemberLeave, (*access).memberLeave)},
 	"member_announce":  {audit.OpMemberAnnounce, nodes, false, validateAnnounce, on((*fsmpb.Access).GetMemberAnnounce, (*access).memberAnnounce)},
 	"sweep":            {audit.OpSweep, nodes, false, validateSweep, on((*fsmpb.Access).GetSweep, (*access).sweep)},
+	"index_scopes":     {audit.OpSweep, nodes, false, validateIndexScopes, on((*fsmpb.Access).GetIndexScopes, (*access).indexScopes)},
 	"throttle_summary": {audit.OpThrottled, nodes, false, validateThrottled, on((*fsmpb.Access).GetThrottleSummary, (*access).throttled)},
 	"identity_refused": {audit.OpIdentityRefused, nodes, false, validateIdentityRefused, on((*fsmpb.Access).GetIdentityRefused, (*access).identityRefused)},
 	"key_durable":      {audit.OpKeyDurable, nodes, false, validateKeyDurable, on((*fsmpb.Access).GetKeyDurable, (*access).keyDurable)},

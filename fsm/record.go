@@ -203,16 +203,23 @@ func valueKey(record []byte, version uint64) []byte {
 	return binary.BigEndian.AppendUint64(slices.Clone(record), version)
 }
 
-// save writes a changed record's head, and updates the rows that follow from it: the directory, the siblings and the usage.
+// save writes a changed record's head, and updates the rows that follow from it: the directories, the siblings and the usage.
 func (x *access) save(r *record) {
 	is := r.listState()
 	switch {
 	case is.listed && !r.was.listed:
 		r.owed.secrets++
-		x.directory(r.scope).add(r.path)
+		d := x.directory(r.scope)
+		first := d.empty()
+		if d.add(r.path); first {
+			x.indexScope(r.scope)
+		}
 	case !is.listed && r.was.listed:
 		r.owed.secrets--
-		x.directory(r.scope).remove(r.path)
+		d := x.directory(r.scope)
+		if d.remove(r.path); d.empty() {
+			x.indexScope(r.scope)
+		}
 	}
 	if r.scope.Kind() == ScopeProcess && is.undeleted != r.was.undeleted {
 		change := int64(-1)

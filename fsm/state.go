@@ -37,6 +37,7 @@ type State struct {
 	Witnessed     *fsmpb.Witnessed
 	Signers       *fsmpb.Signers
 	Level         uint32 // the feature level; see level.go
+	ScopesIndexed bool   // each tenant's index of scopes is complete; see scopeindex.go
 
 	chosen  *fsmpb.Settings // as they were set
 	changes uint32          // of records, by the last entry
@@ -52,6 +53,7 @@ func Load(r Rows, clusterID [16]byte) *State {
 		Epoch: meta.GetEpoch(), LastBackup: meta.GetLastBackup(), ArchivedRows: meta.GetArchivedRows(), ArchivedAt: meta.GetArchivedAt(), RemovedRows: meta.GetRemovedRows(), CanaryReads: meta.GetCanaryReads(),
 		Members: &fsmpb.Members{}, Keys: &fsmpb.Keys{}, Tokens: &fsmpb.Tokens{}, Blocked: &fsmpb.Blocked{}, chosen: &fsmpb.Settings{},
 		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{}, Signers: &fsmpb.Signers{}, Level: meta.GetLevel(),
+		ScopesIndexed: meta.GetScopesIndexed(),
 	}
 	for _, row := range st.rows() {
 		r.Get(row.table, nil, row.message)
@@ -85,6 +87,7 @@ func (st *State) save(t Tx, before *State) {
 		TrustDomain: st.TrustDomain, Index: st.Index, Term: st.Term, Time: st.Time, Size: st.Size, Configuration: st.Configuration,
 		Marks: st.Marks, ValueKeyUses: st.Uses, Overdue: st.Overdue, Epoch: st.Epoch, LastBackup: st.LastBackup,
 		ArchivedRows: st.ArchivedRows, ArchivedAt: st.ArchivedAt, RemovedRows: st.RemovedRows, CanaryReads: st.CanaryReads, Level: st.Level,
+		ScopesIndexed: st.ScopesIndexed,
 	})
 }
 

@@ -17,6 +17,7 @@ const (
 )
 
 // expiry removes what has expired, such as deleted secrets, tokens and archived audit rows (retention.go), while this node leads.
+// It also completes the index of scopes (scopeindex.go).
 type expiry struct {
 	cfg     Config
 	members *members

@@ -22,6 +22,8 @@ var allowedUntil = map[protoreflect.Name]space{
 	"use": spaceVeryLow, "broker_token": spaceVeryLow, "renew_begin": spaceVeryLow,
 	// A backup stores a row here, and is needed most when a disk is about to fill up.
 	"backup_create": spaceVeryLow, "backup_stored": spaceVeryLow,
+	// Listing all scopes depends on this, and it happens once.
+	"index_scopes": spaceVeryLow,
 
 	// What makes room. Vault's routes describe a secret before they delete it.
 	"delete": spaceCritical, "destroy": spaceCritical, "describe": spaceCritical, "sweep": spaceCritical,

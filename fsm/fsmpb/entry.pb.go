@@ -261,6 +261,9 @@ const (
 	Reason_REASON_NO_EARLIER_VERSION Reason = 90
 	Reason_REASON_BINDING_CHANGED    Reason = 91
 	Reason_REASON_ROLLBACK_OF_GRANT  Reason = 92
+	// Listing all scopes
+	Reason_REASON_OWN_SCOPES_ONLY    Reason = 190
+	Reason_REASON_SCOPES_NOT_INDEXED Reason = 191
 	// Uses
 	Reason_REASON_BROKER_TOO_OLD Reason = 100
 )
@@ -327,6 +330,8 @@ var (
 		90:  "REASON_NO_EARLIER_VERSION",
 		91:  "REASON_BINDING_CHANGED",
 		92:  "REASON_ROLLBACK_OF_GRANT",
+		190: "REASON_OWN_SCOPES_ONLY",
+		191: "REASON_SCOPES_NOT_INDEXED",
 		100: "REASON_BROKER_TOO_OLD",
 	}
 	Reason_value = map[string]int32{
@@ -389,6 +394,8 @@ var (
 		"REASON_NO_EARLIER_VERSION": 90,
 		"REASON_BINDING_CHANGED":    91,
 		"REASON_ROLLBACK_OF_GRANT":  92,
+		"REASON_OWN_SCOPES_ONLY":    190,
+		"REASON_SCOPES_NOT_INDEXED": 191,
 		"REASON_BROKER_TOO_OLD":     100,
 	}
 )
@@ -736,6 +743,7 @@ type Access struct {
 	//	*Access_Unblock
 	//	*Access_BlockList
 	//	*Access_Sweep
+	//	*Access_IndexScopes
 	//	*Access_ThrottleSummary
 	//	*Access_KeyAdd
 	//	*Access_KeyDurable
@@ -1165,6 +1173,15 @@ func (x *Access) GetSweep() *Sweep {
 	if x != nil {
 		if x, ok := x.Op.(*Access_Sweep); ok {
 			return x.Sweep
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetIndexScopes() *IndexScopes {
+	if x != nil {
+		if x, ok := x.Op.(*Access_IndexScopes); ok {
+			return x.IndexScopes
 		}
 	}
 	return nil
@@ -1664,6 +1681,10 @@ type Access_Sweep struct {
 	Sweep *Sweep `protobuf:"bytes,47,opt,name=sweep,proto3,oneof"`
 }
 
+type Access_IndexScopes struct {
+	IndexScopes *IndexScopes `protobuf:"bytes,190,opt,name=index_scopes,json=indexScopes,proto3,oneof"`
+}
+
 type Access_ThrottleSummary struct {
 	ThrottleSummary *ThrottleSummary `protobuf:"bytes,48,opt,name=throttle_summary,json=throttleSummary,proto3,oneof"`
 }
@@ -1887,6 +1908,8 @@ func (*Access_Unblock) isAccess_Op() {}
 func (*Access_BlockList) isAccess_Op() {}
 
 func (*Access_Sweep) isAccess_Op() {}
+
+func (*Access_IndexScopes) isAccess_Op() {}
 
 func (*Access_ThrottleSummary) isAccess_Op() {}
 
@@ -2405,7 +2428,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xcd#\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x8d$\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2455,7 +2478,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\aunblock\x18- \x01(\v2\x14.hexr.fsm.v1.UnblockH\x00R\aunblock\x127\n" +
 	"\n" +
 	"block_list\x18. \x01(\v2\x16.hexr.fsm.v1.BlockListH\x00R\tblockList\x12*\n" +
-	"\x05sweep\x18/ \x01(\v2\x12.hexr.fsm.v1.SweepH\x00R\x05sweep\x12I\n" +
+	"\x05sweep\x18/ \x01(\v2\x12.hexr.fsm.v1.SweepH\x00R\x05sweep\x12>\n" +
+	"\findex_scopes\x18\xbe\x01 \x01(\v2\x18.hexr.fsm.v1.IndexScopesH\x00R\vindexScopes\x12I\n" +
 	"\x10throttle_summary\x180 \x01(\v2\x1c.hexr.fsm.v1.ThrottleSummaryH\x00R\x0fthrottleSummary\x12.\n" +
 	"\akey_add\x181 \x01(\v2\x13.hexr.fsm.v1.KeyAddH\x00R\x06keyAdd\x12:\n" +
 	"\vkey_durable\x182 \x01(\v2\x17.hexr.fsm.v1.KeyDurableH\x00R\n" +
@@ -2571,7 +2595,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\x8d\f\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xca\f\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2632,7 +2656,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0fREASON_NO_GRANT\x10R\x12\x1d\n" +
 	"\x19REASON_NO_EARLIER_VERSION\x10Z\x12\x1a\n" +
 	"\x16REASON_BINDING_CHANGED\x10[\x12\x1c\n" +
-	"\x18REASON_ROLLBACK_OF_GRANT\x10\\\x12\x19\n" +
+	"\x18REASON_ROLLBACK_OF_GRANT\x10\\\x12\x1b\n" +
+	"\x16REASON_OWN_SCOPES_ONLY\x10\xbe\x01\x12\x1e\n" +
+	"\x19REASON_SCOPES_NOT_INDEXED\x10\xbf\x01\x12\x19\n" +
 	"\x15REASON_BROKER_TOO_OLD\x10dB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
@@ -2689,64 +2715,65 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*Unblock)(nil),         // 36: hexr.fsm.v1.Unblock
 	(*BlockList)(nil),       // 37: hexr.fsm.v1.BlockList
 	(*Sweep)(nil),           // 38: hexr.fsm.v1.Sweep
-	(*ThrottleSummary)(nil), // 39: hexr.fsm.v1.ThrottleSummary
-	(*KeyAdd)(nil),          // 40: hexr.fsm.v1.KeyAdd
-	(*KeyDurable)(nil),      // 41: hexr.fsm.v1.KeyDurable
-	(*KeyActivate)(nil),     // 42: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 43: hexr.fsm.v1.KeyRewrap
-	(*KeyUse)(nil),          // 44: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 45: hexr.fsm.v1.KeysGet
-	(*AuditCheckpoint)(nil), // 46: hexr.fsm.v1.AuditCheckpoint
-	(*RecoveryCreate)(nil),  // 47: hexr.fsm.v1.RecoveryCreate
-	(*Watch)(nil),           // 48: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 49: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 50: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 51: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 52: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 53: hexr.fsm.v1.RotateSchedule
-	(*IdentityAdd)(nil),     // 54: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 55: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 56: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 57: hexr.fsm.v1.IdentityRefused
-	(*Use)(nil),             // 58: hexr.fsm.v1.Use
-	(*IssueToken)(nil),      // 59: hexr.fsm.v1.IssueToken
-	(*RequestSecret)(nil),   // 60: hexr.fsm.v1.RequestSecret
-	(*ListRequests)(nil),    // 61: hexr.fsm.v1.ListRequests
-	(*DenyRequest)(nil),     // 62: hexr.fsm.v1.DenyRequest
-	(*Recover)(nil),         // 63: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 64: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 65: hexr.fsm.v1.BackupStored
-	(*AuditArchived)(nil),   // 66: hexr.fsm.v1.AuditArchived
-	(*AuditRemove)(nil),     // 67: hexr.fsm.v1.AuditRemove
-	(*AuditWitnessed)(nil),  // 68: hexr.fsm.v1.AuditWitnessed
-	(*WrongClass)(nil),      // 69: hexr.fsm.v1.WrongClass
-	(*RaiseLevel)(nil),      // 70: hexr.fsm.v1.RaiseLevel
-	(*Login)(nil),           // 71: hexr.fsm.v1.Login
-	(*BrokerToken)(nil),     // 72: hexr.fsm.v1.BrokerToken
-	(*OIDCAdd)(nil),         // 73: hexr.fsm.v1.OIDCAdd
-	(*OIDCRemove)(nil),      // 74: hexr.fsm.v1.OIDCRemove
-	(*OIDCSetKeys)(nil),     // 75: hexr.fsm.v1.OIDCSetKeys
-	(*VaultToken)(nil),      // 76: hexr.fsm.v1.VaultToken
-	(*RenewBegin)(nil),      // 77: hexr.fsm.v1.RenewBegin
-	(*RenewCommit)(nil),     // 78: hexr.fsm.v1.RenewCommit
-	(*Rollback)(nil),        // 79: hexr.fsm.v1.Rollback
-	(*SetClientSecret)(nil), // 80: hexr.fsm.v1.SetClientSecret
-	(*Receipt)(nil),         // 81: hexr.fsm.v1.Receipt
-	(*Secret)(nil),          // 82: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 83: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 84: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 85: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 86: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 87: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 88: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 89: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 90: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 91: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 92: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 93: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 94: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 95: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 96: hexr.fsm.v1.SVIDGrant
+	(*IndexScopes)(nil),     // 39: hexr.fsm.v1.IndexScopes
+	(*ThrottleSummary)(nil), // 40: hexr.fsm.v1.ThrottleSummary
+	(*KeyAdd)(nil),          // 41: hexr.fsm.v1.KeyAdd
+	(*KeyDurable)(nil),      // 42: hexr.fsm.v1.KeyDurable
+	(*KeyActivate)(nil),     // 43: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 44: hexr.fsm.v1.KeyRewrap
+	(*KeyUse)(nil),          // 45: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 46: hexr.fsm.v1.KeysGet
+	(*AuditCheckpoint)(nil), // 47: hexr.fsm.v1.AuditCheckpoint
+	(*RecoveryCreate)(nil),  // 48: hexr.fsm.v1.RecoveryCreate
+	(*Watch)(nil),           // 49: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 50: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 51: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 52: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 53: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 54: hexr.fsm.v1.RotateSchedule
+	(*IdentityAdd)(nil),     // 55: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 56: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 57: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 58: hexr.fsm.v1.IdentityRefused
+	(*Use)(nil),             // 59: hexr.fsm.v1.Use
+	(*IssueToken)(nil),      // 60: hexr.fsm.v1.IssueToken
+	(*RequestSecret)(nil),   // 61: hexr.fsm.v1.RequestSecret
+	(*ListRequests)(nil),    // 62: hexr.fsm.v1.ListRequests
+	(*DenyRequest)(nil),     // 63: hexr.fsm.v1.DenyRequest
+	(*Recover)(nil),         // 64: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 65: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 66: hexr.fsm.v1.BackupStored
+	(*AuditArchived)(nil),   // 67: hexr.fsm.v1.AuditArchived
+	(*AuditRemove)(nil),     // 68: hexr.fsm.v1.AuditRemove
+	(*AuditWitnessed)(nil),  // 69: hexr.fsm.v1.AuditWitnessed
+	(*WrongClass)(nil),      // 70: hexr.fsm.v1.WrongClass
+	(*RaiseLevel)(nil),      // 71: hexr.fsm.v1.RaiseLevel
+	(*Login)(nil),           // 72: hexr.fsm.v1.Login
+	(*BrokerToken)(nil),     // 73: hexr.fsm.v1.BrokerToken
+	(*OIDCAdd)(nil),         // 74: hexr.fsm.v1.OIDCAdd
+	(*OIDCRemove)(nil),      // 75: hexr.fsm.v1.OIDCRemove
+	(*OIDCSetKeys)(nil),     // 76: hexr.fsm.v1.OIDCSetKeys
+	(*VaultToken)(nil),      // 77: hexr.fsm.v1.VaultToken
+	(*RenewBegin)(nil),      // 78: hexr.fsm.v1.RenewBegin
+	(*RenewCommit)(nil),     // 79: hexr.fsm.v1.RenewCommit
+	(*Rollback)(nil),        // 80: hexr.fsm.v1.Rollback
+	(*SetClientSecret)(nil), // 81: hexr.fsm.v1.SetClientSecret
+	(*Receipt)(nil),         // 82: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 83: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 84: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 85: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 86: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 87: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 88: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 89: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 90: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 91: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 92: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 93: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 94: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 95: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 96: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 97: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2784,72 +2811,73 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	36, // 32: hexr.fsm.v1.Access.unblock:type_name -> hexr.fsm.v1.Unblock
 	37, // 33: hexr.fsm.v1.Access.block_list:type_name -> hexr.fsm.v1.BlockList
 	38, // 34: hexr.fsm.v1.Access.sweep:type_name -> hexr.fsm.v1.Sweep
-	39, // 35: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
-	40, // 36: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
-	41, // 37: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
-	42, // 38: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
-	43, // 39: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
-	44, // 40: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
-	45, // 41: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
-	46, // 42: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
-	47, // 43: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
-	48, // 44: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
-	49, // 45: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
-	50, // 46: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
-	51, // 47: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
-	52, // 48: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
-	53, // 49: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
-	54, // 50: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
-	55, // 51: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
-	56, // 52: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
-	57, // 53: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
-	58, // 54: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
-	59, // 55: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
-	60, // 56: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
-	61, // 57: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
-	62, // 58: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
-	63, // 59: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
-	64, // 60: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
-	65, // 61: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
-	66, // 62: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
-	67, // 63: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
-	68, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
-	69, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
-	70, // 66: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
-	71, // 67: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
-	72, // 68: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
-	73, // 69: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
-	74, // 70: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
-	75, // 71: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
-	76, // 72: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
-	77, // 73: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
-	78, // 74: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
-	79, // 75: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
-	80, // 76: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
-	1,  // 77: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 78: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	81, // 79: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
-	82, // 80: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	83, // 81: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	84, // 82: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	85, // 83: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	86, // 84: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	87, // 85: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	88, // 86: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	89, // 87: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	90, // 88: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	91, // 89: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	92, // 90: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	93, // 91: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	94, // 92: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	95, // 93: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	96, // 94: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 95: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	96, // [96:96] is the sub-list for method output_type
-	96, // [96:96] is the sub-list for method input_type
-	96, // [96:96] is the sub-list for extension type_name
-	96, // [96:96] is the sub-list for extension extendee
-	0,  // [0:96] is the sub-list for field type_name
+	39, // 35: hexr.fsm.v1.Access.index_scopes:type_name -> hexr.fsm.v1.IndexScopes
+	40, // 36: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
+	41, // 37: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
+	42, // 38: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
+	43, // 39: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
+	44, // 40: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
+	45, // 41: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
+	46, // 42: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
+	47, // 43: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
+	48, // 44: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
+	49, // 45: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
+	50, // 46: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
+	51, // 47: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
+	52, // 48: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
+	53, // 49: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
+	54, // 50: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
+	55, // 51: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
+	56, // 52: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
+	57, // 53: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
+	58, // 54: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
+	59, // 55: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
+	60, // 56: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
+	61, // 57: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
+	62, // 58: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
+	63, // 59: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
+	64, // 60: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
+	65, // 61: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
+	66, // 62: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
+	67, // 63: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
+	68, // 64: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
+	69, // 65: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
+	70, // 66: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
+	71, // 67: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
+	72, // 68: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
+	73, // 69: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
+	74, // 70: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
+	75, // 71: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
+	76, // 72: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
+	77, // 73: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
+	78, // 74: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
+	79, // 75: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
+	80, // 76: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
+	81, // 77: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
+	1,  // 78: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 79: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	82, // 80: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	83, // 81: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	84, // 82: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	85, // 83: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	86, // 84: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	87, // 85: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	88, // 86: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	89, // 87: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	90, // 88: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	91, // 89: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	92, // 90: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	93, // 91: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	94, // 92: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	95, // 93: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	96, // 94: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	97, // 95: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 96: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	97, // [97:97] is the sub-list for method output_type
+	97, // [97:97] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2889,6 +2917,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_Unblock)(nil),
 		(*Access_BlockList)(nil),
 		(*Access_Sweep)(nil),
+		(*Access_IndexScopes)(nil),
 		(*Access_ThrottleSummary)(nil),
 		(*Access_KeyAdd)(nil),
 		(*Access_KeyDurable)(nil),

@@ -1044,6 +1044,7 @@ type List struct {
 	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`                              // empty: all scopes that the caller reads (agents only)
 	AllOverdue    bool                   `protobuf:"varint,3,opt,name=all_overdue,json=allOverdue,proto3" json:"all_overdue,omitempty"` // in place of a scope: the overdue secrets of all scopes (operators only)
+	AllScopes     bool                   `protobuf:"varint,4,opt,name=all_scopes,json=allScopes,proto3" json:"all_scopes,omitempty"`    // also the scopes that are narrower than scope (not for agents)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1095,6 +1096,13 @@ func (x *List) GetScope() string {
 func (x *List) GetAllOverdue() bool {
 	if x != nil {
 		return x.AllOverdue
+	}
+	return false
+}
+
+func (x *List) GetAllScopes() bool {
+	if x != nil {
+		return x.AllScopes
 	}
 	return false
 }
@@ -3206,6 +3214,59 @@ func (x *Sweep) GetLimit() uint32 {
 	return 0
 }
 
+// IndexScopes adds scopes that were filled before feature level 3 to their tenants' indexes.
+type IndexScopes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Scopes        []string               `protobuf:"bytes,1,rep,name=scopes,proto3" json:"scopes,omitempty"`
+	Complete      bool                   `protobuf:"varint,2,opt,name=complete,proto3" json:"complete,omitempty"` // there are no others
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IndexScopes) Reset() {
+	*x = IndexScopes{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IndexScopes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IndexScopes) ProtoMessage() {}
+
+func (x *IndexScopes) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IndexScopes.ProtoReflect.Descriptor instead.
+func (*IndexScopes) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *IndexScopes) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
+}
+
+func (x *IndexScopes) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
 // WrongClass stands for an operation that callers of that class may not ask for. It is always refused, and leaves a row.
 type WrongClass struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3218,7 +3279,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3230,7 +3291,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3243,7 +3304,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -3278,7 +3339,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3351,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3364,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -3333,7 +3394,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3345,7 +3406,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3358,7 +3419,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -3397,7 +3458,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3409,7 +3470,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3422,7 +3483,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -3477,7 +3538,7 @@ type RotateStage struct {
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3550,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3563,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3575,7 +3636,7 @@ type RotateCommit struct {
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3648,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +3661,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3650,7 +3711,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3662,7 +3723,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3675,7 +3736,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3710,7 +3771,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +3783,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +3796,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -3780,7 +3841,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3792,7 +3853,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3805,7 +3866,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RotationState) GetPath() string {
@@ -3921,7 +3982,7 @@ type Secret struct {
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3933,7 +3994,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3946,7 +4007,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Secret) GetPath() string {
@@ -4112,7 +4173,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4124,7 +4185,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4137,7 +4198,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Receipt) GetEpoch() string {
@@ -4205,7 +4266,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4278,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4291,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -4298,7 +4359,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4310,7 +4371,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4323,7 +4384,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Written) GetPath() string {
@@ -4393,7 +4454,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4466,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4479,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *VersionList) GetPath() string {
@@ -4458,7 +4519,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4470,7 +4531,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4483,7 +4544,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -4551,7 +4612,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4563,7 +4624,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4576,7 +4637,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4597,7 +4658,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4609,7 +4670,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4622,7 +4683,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4655,7 +4716,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4728,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4741,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4700,7 +4761,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4712,7 +4773,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4725,7 +4786,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4752,7 +4813,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4764,7 +4825,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4777,7 +4838,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4803,7 +4864,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4815,7 +4876,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4828,7 +4889,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Swept) GetMore() bool {
@@ -4848,7 +4909,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4860,7 +4921,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4873,7 +4934,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -4892,7 +4953,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4904,7 +4965,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4917,7 +4978,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -4935,7 +4996,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4947,7 +5008,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4960,7 +5021,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -4974,7 +5035,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4986,7 +5047,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4999,7 +5060,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -5107,12 +5168,14 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06sealed\x18\x04 \x01(\fR\x06sealed\x12\x12\n" +
-	"\x04size\x18\x05 \x01(\x04R\x04size\"U\n" +
+	"\x04size\x18\x05 \x01(\x04R\x04size\"t\n" +
 	"\x04List\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1f\n" +
 	"\vall_overdue\x18\x03 \x01(\bR\n" +
-	"allOverdue\"2\n" +
+	"allOverdue\x12\x1d\n" +
+	"\n" +
+	"all_scopes\x18\x04 \x01(\bR\tallScopes\"2\n" +
 	"\x06Delete\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\"4\n" +
@@ -5237,7 +5300,10 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\asubject\x18\x01 \x01(\tR\asubject\"\v\n" +
 	"\tBlockList\"\x1d\n" +
 	"\x05Sweep\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\rR\x05limit\"T\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\"A\n" +
+	"\vIndexScopes\x12\x16\n" +
+	"\x06scopes\x18\x01 \x03(\tR\x06scopes\x12\x1a\n" +
+	"\bcomplete\x18\x02 \x01(\bR\bcomplete\"T\n" +
 	"\n" +
 	"WrongClass\x12\x1c\n" +
 	"\toperation\x18\x01 \x01(\rR\toperation\x12\x12\n" +
@@ -5435,7 +5501,7 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 85)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(Form)(0),               // 0: hexr.fsm.v1.Form
 	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
@@ -5493,84 +5559,85 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*Unblock)(nil),         // 53: hexr.fsm.v1.Unblock
 	(*BlockList)(nil),       // 54: hexr.fsm.v1.BlockList
 	(*Sweep)(nil),           // 55: hexr.fsm.v1.Sweep
-	(*WrongClass)(nil),      // 56: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 57: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 58: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 59: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 60: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 61: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 62: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 63: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 64: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 65: hexr.fsm.v1.Secret
-	(*Receipt)(nil),         // 66: hexr.fsm.v1.Receipt
-	(*TokenGrant)(nil),      // 67: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 68: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 69: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 70: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 71: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 72: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 73: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 74: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 75: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 76: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 77: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 78: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 79: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 80: hexr.fsm.v1.IdentityRefused
-	nil,                     // 81: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 82: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 83: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 84: hexr.fsm.v1.Secret.LabelsEntry
-	nil,                     // 85: hexr.fsm.v1.Written.LabelsEntry
-	(*Member)(nil),          // 86: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 87: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 88: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 89: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 90: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 91: hexr.fsm.v1.Key.Kind
-	(*Target)(nil),          // 92: hexr.fsm.v1.Target
-	(*Token)(nil),           // 93: hexr.fsm.v1.Token
-	(*Key)(nil),             // 94: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 95: hexr.fsm.v1.KeyUses
-	(*Revocation)(nil),      // 96: hexr.fsm.v1.Revocation
-	(*IdentityRule)(nil),    // 97: hexr.fsm.v1.IdentityRule
+	(*IndexScopes)(nil),     // 56: hexr.fsm.v1.IndexScopes
+	(*WrongClass)(nil),      // 57: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 58: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 59: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 60: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 61: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 62: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 63: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 64: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 65: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 66: hexr.fsm.v1.Secret
+	(*Receipt)(nil),         // 67: hexr.fsm.v1.Receipt
+	(*TokenGrant)(nil),      // 68: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 69: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 70: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 71: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 72: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 73: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 74: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 75: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 76: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 77: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 78: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 79: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 80: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 81: hexr.fsm.v1.IdentityRefused
+	nil,                     // 82: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 83: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 84: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 85: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 86: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 87: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 88: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 89: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 90: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 91: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 92: hexr.fsm.v1.Key.Kind
+	(*Target)(nil),          // 93: hexr.fsm.v1.Target
+	(*Token)(nil),           // 94: hexr.fsm.v1.Token
+	(*Key)(nil),             // 95: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 96: hexr.fsm.v1.KeyUses
+	(*Revocation)(nil),      // 97: hexr.fsm.v1.Revocation
+	(*IdentityRule)(nil),    // 98: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	86, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	87, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
 	37, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
 	26, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	81, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	87, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	88, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	89, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	82, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	88, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	89, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	90, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
 	0,  // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
-	90, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	86, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	91, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	91, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	87, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	92, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
 	35, // 11: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	91, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	92, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
 	37, // 13: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	91, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	91, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	92, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	92, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
 	40, // 16: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	82, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	83, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
 	0,  // 18: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
-	83, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	84, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	87, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	88, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	65, // 23: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
-	88, // 24: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	92, // 25: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	87, // 26: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	85, // 27: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
-	70, // 28: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	93, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	94, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	95, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	96, // 32: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
-	97, // 33: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	84, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	85, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	88, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	89, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	66, // 23: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
+	89, // 24: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	93, // 25: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	88, // 26: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	86, // 27: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	71, // 28: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	94, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	95, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	96, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	97, // 32: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
+	98, // 33: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
 	34, // [34:34] is the sub-list for method output_type
 	34, // [34:34] is the sub-list for method input_type
 	34, // [34:34] is the sub-list for extension type_name
@@ -5587,14 +5654,14 @@ func file_fsm_fsmpb_ops_proto_init() {
 	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[43].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[60].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[61].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   85,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

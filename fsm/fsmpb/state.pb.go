@@ -476,16 +476,17 @@ type Meta struct {
 	Time          int64                  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"` // FSM time, unix nanoseconds
 	Size          uint64                 `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"` // rows in the audit tree
 	Configuration *Configuration         `protobuf:"bytes,9,opt,name=configuration,proto3" json:"configuration,omitempty"`
-	Marks         []*Mark                `protobuf:"bytes,10,rep,name=marks,proto3" json:"marks,omitempty"`                                     // ascending by node
-	ValueKeyUses  []*KeyUses             `protobuf:"bytes,11,rep,name=value_key_uses,json=valueKeyUses,proto3" json:"value_key_uses,omitempty"` // ascending by key
-	Overdue       uint64                 `protobuf:"varint,12,opt,name=overdue,proto3" json:"overdue,omitempty"`                                // rotations
-	Epoch         *Epoch                 `protobuf:"bytes,13,opt,name=epoch,proto3" json:"epoch,omitempty"`                                     // unset: the cluster was never recovered
-	LastBackup    int64                  `protobuf:"varint,20,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`        // how new the newest backup is; 0: there is none
-	ArchivedRows  uint64                 `protobuf:"varint,30,opt,name=archived_rows,json=archivedRows,proto3" json:"archived_rows,omitempty"`  // an archive has the audit rows before this one
-	RemovedRows   uint64                 `protobuf:"varint,31,opt,name=removed_rows,json=removedRows,proto3" json:"removed_rows,omitempty"`     // the nodes don't have the audit rows before this one any more
-	CanaryReads   uint64                 `protobuf:"varint,32,opt,name=canary_reads,json=canaryReads,proto3" json:"canary_reads,omitempty"`     // ever
-	ArchivedAt    int64                  `protobuf:"varint,33,opt,name=archived_at,json=archivedAt,proto3" json:"archived_at,omitempty"`        // when an archive last had more rows than before; 0: there is none
-	Level         uint32                 `protobuf:"varint,34,opt,name=level,proto3" json:"level,omitempty"`                                    // the cluster's feature level
+	Marks         []*Mark                `protobuf:"bytes,10,rep,name=marks,proto3" json:"marks,omitempty"`                                       // ascending by node
+	ValueKeyUses  []*KeyUses             `protobuf:"bytes,11,rep,name=value_key_uses,json=valueKeyUses,proto3" json:"value_key_uses,omitempty"`   // ascending by key
+	Overdue       uint64                 `protobuf:"varint,12,opt,name=overdue,proto3" json:"overdue,omitempty"`                                  // rotations
+	Epoch         *Epoch                 `protobuf:"bytes,13,opt,name=epoch,proto3" json:"epoch,omitempty"`                                       // unset: the cluster was never recovered
+	LastBackup    int64                  `protobuf:"varint,20,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`          // how new the newest backup is; 0: there is none
+	ArchivedRows  uint64                 `protobuf:"varint,30,opt,name=archived_rows,json=archivedRows,proto3" json:"archived_rows,omitempty"`    // an archive has the audit rows before this one
+	RemovedRows   uint64                 `protobuf:"varint,31,opt,name=removed_rows,json=removedRows,proto3" json:"removed_rows,omitempty"`       // the nodes don't have the audit rows before this one any more
+	CanaryReads   uint64                 `protobuf:"varint,32,opt,name=canary_reads,json=canaryReads,proto3" json:"canary_reads,omitempty"`       // ever
+	ArchivedAt    int64                  `protobuf:"varint,33,opt,name=archived_at,json=archivedAt,proto3" json:"archived_at,omitempty"`          // when an archive last had more rows than before; 0: there is none
+	Level         uint32                 `protobuf:"varint,34,opt,name=level,proto3" json:"level,omitempty"`                                      // the cluster's feature level
+	ScopesIndexed bool                   `protobuf:"varint,40,opt,name=scopes_indexed,json=scopesIndexed,proto3" json:"scopes_indexed,omitempty"` // each tenant's index of scopes is complete
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -630,6 +631,13 @@ func (x *Meta) GetLevel() uint32 {
 		return x.Level
 	}
 	return 0
+}
+
+func (x *Meta) GetScopesIndexed() bool {
+	if x != nil {
+		return x.ScopesIndexed
+	}
+	return false
 }
 
 // Epoch is what began with a recovery from a lost quorum.
@@ -3447,7 +3455,7 @@ var File_fsm_fsmpb_state_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\xa9\x04\n" +
+	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\xd0\x04\n" +
 	"\x04Meta\x12!\n" +
 	"\ftrust_domain\x18\x03 \x01(\tR\vtrustDomain\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
@@ -3467,7 +3475,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\fcanary_reads\x18  \x01(\x04R\vcanaryReads\x12\x1f\n" +
 	"\varchived_at\x18! \x01(\x03R\n" +
 	"archivedAt\x12\x14\n" +
-	"\x05level\x18\" \x01(\rR\x05level\"|\n" +
+	"\x05level\x18\" \x01(\rR\x05level\x12%\n" +
+	"\x0escopes_indexed\x18( \x01(\bR\rscopesIndexed\"|\n" +
 	"\x05Epoch\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x1f\n" +

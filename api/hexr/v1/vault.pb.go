@@ -1300,8 +1300,11 @@ type ListRequest struct {
 	IncludeDeleted bool                   `protobuf:"varint,5,opt,name=include_deleted,json=includeDeleted,proto3" json:"include_deleted,omitempty"` // also those that can be undeleted, and paths of which only the binding is left
 	Overdue        bool                   `protobuf:"varint,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                                     // only those whose rotation is overdue; an operator who names no scope gets those of all scopes
 	Folders        bool                   `protobuf:"varint,7,opt,name=folders,proto3" json:"folders,omitempty"`                                     // paths with a slash after the prefix appear only as their folder
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Also list every narrower scope, in the order of scope, then path. A provisioner who names no scope gets its whole tenant.
+	// It is not for agents, excludes folders, and needs feature level 3.
+	AllScopes     bool `protobuf:"varint,8,opt,name=all_scopes,json=allScopes,proto3" json:"all_scopes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
@@ -1379,6 +1382,13 @@ func (x *ListRequest) GetOverdue() bool {
 func (x *ListRequest) GetFolders() bool {
 	if x != nil {
 		return x.Folders
+	}
+	return false
+}
+
+func (x *ListRequest) GetAllScopes() bool {
+	if x != nil {
+		return x.AllScopes
 	}
 	return false
 }
@@ -4909,7 +4919,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\xf2\x01\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\x91\x02\n" +
 	"\vListRequest\x12 \n" +
 	"\x06prefix\x18\x01 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x06prefix\x12\x1e\n" +
 	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x1b\n" +
@@ -4918,7 +4928,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"page_token\x18\x04 \x01(\tB\b\xbaH\x05r\x03(\x80\x10R\tpageToken\x12'\n" +
 	"\x0finclude_deleted\x18\x05 \x01(\bR\x0eincludeDeleted\x12\x18\n" +
 	"\aoverdue\x18\x06 \x01(\bR\aoverdue\x12\x18\n" +
-	"\afolders\x18\a \x01(\bR\afolders\"\x7f\n" +
+	"\afolders\x18\a \x01(\bR\afolders\x12\x1d\n" +
+	"\n" +
+	"all_scopes\x18\b \x01(\bR\tallScopes\"\x7f\n" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +

@@ -18,8 +18,13 @@ func WhoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, erro
 
 // List returns the metadata of a scope's secrets, including deleted ones. The empty scope has all that an agent may read.
 func List(ctx context.Context, c *client.Client, scope string) ([]*hexrv1.SecretInfo, error) {
+	return list(ctx, c, client.ListOptions{Scope: scope})
+}
+
+func list(ctx context.Context, c *client.Client, o client.ListOptions) ([]*hexrv1.SecretInfo, error) {
+	o.PageSize, o.IncludeDeleted = 1000, true
 	return Patiently(ctx, func() (all []*hexrv1.SecretInfo, _ error) {
-		for info, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 1000, IncludeDeleted: true}) {
+		for info, err := range c.List(ctx, o) {
 			if err != nil {
 				return nil, err
 			}

@@ -1,0 +1,26 @@
+package calls
+
+import (
+	"context"
+	"slices"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+)
+
+// NarrowerCopies returns the secrets at path in the scopes below a full scope, sorted by scope. It includes deleted ones, and
+// bindings whose secret is gone. It needs a provisioner or an operator, and feature level 3.
+func NarrowerCopies(ctx context.Context, c *client.Client, path, scope string) ([]*hexrv1.SecretInfo, error) {
+	all, err := list(ctx, c, client.ListOptions{Prefix: path, Scope: scope, AllScopes: true})
+	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetPath() != path || s.GetScope() == scope }), err
+}
+
+// Shadows reports whether a narrower copy takes precedence over a secret that a provisioner wrote. A deleted copy still does.
+func Shadows(narrower *hexrv1.SecretInfo) bool { return narrower.GetByProvisioner() }
+
+// LacksAllScopes reports whether the cluster's feature level is too low to list all scopes. Check it before a listing that the user
+// did not ask for: trying would raise a dev cluster's level, which cannot be undone.
+func LacksAllScopes(ctx context.Context, c *client.Client) bool {
+	status, err := Patiently(ctx, func() (*hexrv1.StatusResponse, error) { return c.Status(ctx) })
+	return err == nil && status.GetLevel() < 3
+}
