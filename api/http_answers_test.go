@@ -158,6 +158,12 @@ func TestHTTP(t *testing.T) {
 		{"binding without a place", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com"}]}}`, 400, "BEARER, HEADER"},
 		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "a target has an unknown field, or a field of the wrong type"},
 		{"binding of another type", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":["api.openai.com"]}`, 400, "INVALID_ARGUMENT"},
+		{"put to limit", provisioner, "PUT", "/v1/secrets/capped", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","value":"sk-1234567890",` +
+			`"binding":{"targets":[{"host":"a.example","place":"bearer"}]}}`, 200, `"version":1`},
+		{"limit", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","requests":5,"per":"day"}`, 200, `"requests":5`},
+		{"describe with a limit", provisioner, "GET", "/v1/secrets/capped:describe?scope=spiffe://hexr.cloud/agent/acme/capped/*", "", 200, `"agents":[]`},
+		{"limit without a change", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*"}`, 400, "give requests"},
+		{"lift", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","requests":0}`, 200, `{"path"`},
 		{"put of a role", provisioner, "PUT", "/v1/secrets/cloud/aws", `{"scope":"spiffe://hexr.cloud/agent/acme/bot/*",` +
 			`"role":{"provider":"aws","settings":{"role_arn":"arn:aws:iam::1:role/r"}}}`, 200, `"version":1`},
 		{"role with a value", provisioner, "PUT", "/v1/secrets/cloud/aws", `{"value":"x","role":{"provider":"aws"}}`, 400, "INVALID_ARGUMENT"},

@@ -97,6 +97,7 @@ var secretRoutes = map[string]map[string]route{
 	":versions": {"GET": {method: hexrv1.Vault_Versions_FullMethodName, decode: decodeAs[hexrv1.VersionsRequest]("path")}},
 	":undelete": {"POST": {method: hexrv1.Vault_Undelete_FullMethodName, decode: decodeUndelete}},
 	":rollback": {"POST": {method: hexrv1.Vault_Rollback_FullMethodName, decode: decodeRollback}},
+	":limit":    {"POST": {method: hexrv1.Vault_SetLimit_FullMethodName, decode: decodeAs[hexrv1.SetLimitRequest]("path")}},
 	":request":  {"POST": {method: hexrv1.Vault_RequestSecret_FullMethodName, decode: decodeAs[hexrv1.RequestSecretRequest]("path")}},
 	":deny":     {"POST": {method: hexrv1.Vault_DenyRequest_FullMethodName, decode: decodeAs[hexrv1.DenyRequestRequest]("path")}},
 
@@ -125,7 +126,7 @@ func findRoute(answer http.Header, r *http.Request) (*route, error) {
 		}
 		methods, ok := secretRoutes[verb]
 		if !ok {
-			return nil, invalid("path: unknown verb; use :describe, :versions, :undelete, :rollback, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
+			return nil, invalid("path: unknown verb; use :describe, :versions, :undelete, :rollback, :limit, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
 		}
 		rt, err := forMethod(answer, methods, r, secret)
 		if err == nil && rt.method == hexrv1.Vault_Delete_FullMethodName && r.URL.Query().Has("destroy") {

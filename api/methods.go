@@ -95,6 +95,7 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Vault_RenewBegin_FullMethodName, brokers, audit.OpRotateBegin, unary(s.vault.RenewBegin)}, // in the log, the caller is the agent
 		{hexrv1.Vault_RenewCommit_FullMethodName, brokers, audit.OpRotateCommit, unary(s.vault.RenewCommit)},
 		{hexrv1.Vault_SetClientSecret_FullMethodName, []fsm.Class{fsm.ClassProvisioner}, audit.OpRotateStage, unary(s.vault.SetClientSecret)},
+		{hexrv1.Vault_SetLimit_FullMethodName, []fsm.Class{fsm.ClassProvisioner}, audit.OpSettingsSet, unary(s.vault.SetLimit)},
 		audited(hexrv1.Vault_IssueToken_FullMethodName, audit.OpIssueToken, unary(s.vault.IssueToken)),
 		audited(hexrv1.Vault_RequestSecret_FullMethodName, audit.OpRequestCreate, unary(s.vault.RequestSecret)),
 		audited(hexrv1.Vault_ListRequests_FullMethodName, audit.OpRequestList, unary(s.vault.ListRequests)),

@@ -252,6 +252,42 @@ paths:
                   expires_at: {type: string, format: date-time}
                   binding: {$ref: "#/components/schemas/Binding"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/secrets/{path}:limit:
+    parameters:
+      - {$ref: "#/components/parameters/path"}
+    post:
+      operationId: setLimit
+      description: >-
+        For provisioners. Caps the uses of a brokered secret, or makes it read-only. Give `requests`, `read_only` or both; the other
+        stays as it is. Needs feature level 3.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                scope: {type: string}
+                requests: {type: integer, minimum: 0, description: 0 lifts the cap.}
+                per: {type: string, enum: [second, minute, hour, day, week, month]}
+                read_only: {type: boolean, description: Only for the presets github and gitlab.}
+      responses:
+        "200":
+          description: The limit that now applies, if any.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [path, scope]
+                properties:
+                  path: {type: string}
+                  scope: {type: string}
+                  limit: {$ref: "#/components/schemas/Limit"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/secrets/{path}:rotateBegin:
     parameters:
       - {$ref: "#/components/parameters/path"}
@@ -975,6 +1011,33 @@ components:
         role: {$ref: "#/components/schemas/CloudRole"}
         expires_at: {type: string, format: date-time, description: When this version will be destroyed.}
         object: {type: boolean, description: The value is a JSON object of fields.}
+        limit: {$ref: "#/components/schemas/Limit"}
+        usage: {$ref: "#/components/schemas/LimitUsage"}
+    Limit:
+      type: object
+      additionalProperties: false
+      required: [requests, per, read_only]
+      properties:
+        requests: {type: integer, description: "The cap for each agent in each window, or 0 for none."}
+        per: {type: string, description: "The window, by the UTC calendar. Empty without a cap."}
+        read_only: {type: boolean, description: "Only GET, HEAD and git's fetch are allowed."}
+    LimitUsage:
+      type: object
+      additionalProperties: false
+      description: The counts of a cap's current window. Only describe returns them.
+      required: [ends_at, agents]
+      properties:
+        ends_at: {type: string, format: date-time}
+        agents:
+          type: array
+          description: The 20 busiest, in that order. An agent sees only itself.
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, requests]
+            properties:
+              name: {type: string}
+              requests: {type: integer}
     SecretRequest:
       type: object
       additionalProperties: false

@@ -197,6 +197,19 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_BROKER_TOO_OLD: refusal.New(codes.FailedPrecondition, "BROKER_TOO_OLD",
 		"this broker would ignore an option of the secret's binding (--path, --also-bearer, sslrootcert or require_auth): upgrade the broker to 0.3.0 or later"),
 
+	// Brokers would turn ResourceExhausted into a 429, which services' clients retry.
+	fsmpb.Reason_REASON_LIMIT_REACHED: refusal.New(codes.PermissionDenied, "LIMIT_REACHED",
+		"this agent has reached the key's cap: wait until the window ends, or ask a provisioner to raise the cap with `hexrd limit`"),
+	fsmpb.Reason_REASON_READ_ONLY: refusal.New(codes.PermissionDenied, "READ_ONLY",
+		"this key is read-only: it allows GET, HEAD and git's fetch, but no push and no GraphQL, which much of `gh` uses. "+
+			"A provisioner can lift that with `hexrd limit PATH --read-only=false`"),
+	fsmpb.Reason_REASON_NOT_BROKERED: refusal.New(codes.FailedPrecondition, "NOT_BROKERED",
+		"agents can use this secret without a broker, so no limit would hold: first hide it with `hexrd put PATH --broker SERVICE`"),
+	fsmpb.Reason_REASON_LOSES_LIMIT: refusal.New(codes.FailedPrecondition, "HAS_LIMIT",
+		"this key has a limit, which would not hold if agents could read it: first run `hexrd limit PATH --lift`"),
+	fsmpb.Reason_REASON_NO_READ_ONLY: invalid("only a key for GitHub or GitLab can be made read-only, because other services may read by POST or write by GET. " +
+		"To choose the methods yourself, store the key again with `hexrd put PATH --broker custom --to URL --methods GET,HEAD`"),
+
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),
 }

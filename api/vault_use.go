@@ -45,7 +45,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	}
 	r, index, err := v.replica.decide(context.WithValue(ctx, callKey{}, agent), &fsmpb.Access{Op: &fsmpb.Access_Use{Use: use}})
 	if err != nil {
-		return nil, explainUnbound(r, err)
+		return nil, explainLimit(r, explainUnbound(r, err))
 	}
 	broker.decided = index
 	if err := v.replica.checkCaller(broker); err != nil {

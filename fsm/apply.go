@@ -48,6 +48,7 @@ func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool
 	}
 	if oldest := oldestSpan(st.Time); oldest != oldestSpan(before.Time) {
 		t.DeleteBefore(TableRequestID, requestKey(oldest, nil))
+		dropEndedCounts(t, st)
 	}
 	st.save(t, before)
 	return st, results, rows

@@ -21,14 +21,27 @@ func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 	case op.GetBinding() != nil:
 		return nil
 	}
-	if x.caller.Class != ClassProvisioner {
+	if x.caller.Class != ClassProvisioner || x.decided(r) {
 		return r.head.GetBinding()
 	}
+	return x.inheritsFrom(r).GetBinding()
+}
+
+// decided reports whether a provisioner has chosen to make a record brokered or readable.
+func (x *access) decided(r *record) bool {
+	return r.head.GetBinding() != nil || x.live(r) && r.provided()
+}
+
+// inheritsFrom returns the head of the nearest decided record at r's path in a broader scope, or nil.
+func (x *access) inheritsFrom(r *record) *fsmpb.Head {
 	agent := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant, Agent: r.scope.Agent}
 	tenant := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant}
-	for _, earlier := range []*record{r, x.record(agent, r.path), x.record(tenant, r.path)} {
-		if earlier.head.GetBinding() != nil || x.live(earlier) && earlier.provided() { // a provisioner has decided
-			return earlier.head.GetBinding()
+	for _, s := range []Scope{agent, tenant} {
+		if s == r.scope {
+			continue
+		}
+		if broader := x.record(s, r.path); x.decided(broader) {
+			return broader.head
 		}
 	}
 	return nil
@@ -44,6 +57,7 @@ func (x *access) losesBinding(r *record) bool {
 func (r *record) bind(b *fsmpb.Binding) {
 	r.head.Binding = b
 	if b == nil {
+		r.head.Limit = nil
 		return
 	}
 	for _, v := range r.head.GetVersions() {

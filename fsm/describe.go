@@ -9,6 +9,7 @@ func (x *access) describe(op *fsmpb.Describe) *fsmpb.Result {
 		return refused
 	}
 	secret := r.metadata(x.t, x.st.Time)
+	secret.Counts = x.visibleCounts(r)
 	x.version = secret.GetVersion()
 	return fsmpb.Granted(&fsmpb.Result_Secret{Secret: secret})
 }

@@ -97,6 +97,7 @@ var operations = map[protoreflect.Name]operation{
 	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},
 
 	"set_client_secret": {audit.OpRotateStage, []Class{ClassProvisioner}, false, validateClientSecret, on((*fsmpb.Access).GetSetClientSecret, (*access).setClientSecret)},
+	"set_limit":         {audit.OpSettingsSet, []Class{ClassProvisioner}, false, validateSetLimit, on((*fsmpb.Access).GetSetLimit, (*access).setLimit)},
 
 	"join":             {audit.OpMemberJoin, nodes, false, validateJoin, on((*fsmpb.Access).GetJoin, (*access).join)},
 	"key_release":      {audit.OpKeyRelease, nodes, false, validateKeyRelease, on((*fsmpb.Access).GetKeyRelease, (*access).keyRelease)},
@@ -149,5 +150,5 @@ func Callers(audited audit.Operation) []Class {
 }
 
 // ReadOnly reports whether an access is a read. A read adds an audit row and changes no secret. Reading a canary is also counted, and
-// may block the caller. Granting an SVID also records the login key.
+// may block the caller. Granting an SVID also records the login key, and the use of a capped secret is counted.
 func ReadOnly(a *fsmpb.Access) bool { return operationOf(a).reads }

@@ -81,6 +81,9 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 	if op.GetRole() != nil && bound.GetExchange() != nil {
 		return because(invalid(), fsmpb.Reason_REASON_ROLE_WITH_EXCHANGE)
 	}
+	if bound == nil && r.head.GetLimit() != nil {
+		return because(invalid(), fsmpb.Reason_REASON_LOSES_LIMIT)
+	}
 	if refused := checkFit(bound, op.GetForm(), op.GetUnsendable()); refused != nil {
 		return refused
 	}
@@ -149,6 +152,7 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 	}
 	x.dropClientSecret(r)
 	x.rememberBinding(r)
+	x.inheritLimit(r, bound)
 	r.bind(bound)
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
 	v.Object = op.GetForm() == fsmpb.Form_FORM_OBJECT

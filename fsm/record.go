@@ -108,11 +108,12 @@ func (r *record) metadata(t Rows, now int64) *fsmpb.Secret {
 	if !r.present() {
 		return &fsmpb.Secret{
 			Path: r.path, Scope: r.scope.String(), Version: r.head.GetVersion(), CreatedAt: r.head.GetCurrentSince(),
-			Binding: r.head.GetBinding(), Destroyed: true, OnlyBinding: true,
+			Binding: r.head.GetBinding(), Limit: r.head.GetLimit(), Destroyed: true, OnlyBinding: true,
 		}
 	}
 	secret := r.secret(t, r.version(0))
 	secret.Destroyed = secret.GetDestroyed() || endedBy(r.version(0), now)
+	secret.Limit = r.head.GetLimit()
 	return secret
 }
 

@@ -38,6 +38,9 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 		x.detail += ", the broker is too old"
 		return because(denied(), fsmpb.Reason_REASON_BROKER_TOO_OLD)
 	}
+	if refused := x.applyLimit(r, op, target); refused != nil {
+		return refused
+	}
 	if v.GetRole() != nil {
 		return x.withReceipt(x.grantToken(r, v, target), r, v)
 	}

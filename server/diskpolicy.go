@@ -32,7 +32,7 @@ var allowedUntil = map[protoreflect.Name]space{
 	"rotate_commit": spaceCritical, "rotate_abort": spaceCritical, "renew_commit": spaceCritical,
 	// What operators need to find the cause, shut somebody out, and change nodes and keys.
 	"audit_query": spaceCritical, "audit_tail": spaceCritical, "audit_verify": spaceCritical, "audit_checkpoint": spaceCritical,
-	"block": spaceCritical, "unblock": spaceCritical, "block_list": spaceCritical,
+	"block": spaceCritical, "unblock": spaceCritical, "block_list": spaceCritical, "set_limit": spaceCritical,
 	"identity_add": spaceCritical, "identity_remove": spaceCritical, "identities_get": spaceCritical,
 	"oidc_add": spaceCritical, "oidc_remove": spaceCritical,
 	"settings_get": spaceCritical, "settings_set": spaceCritical, "raise_level": spaceCritical,

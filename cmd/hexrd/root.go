@@ -92,7 +92,7 @@ func addCommands(root *cobra.Command) {
 	group("Secrets:", needs(caller.Writer, newPutCommand()), needs(caller.Agent, newGetCommand()), needs(caller.Lister, newListCommand()),
 		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), newImportCommand(),
 		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),
-		needs(caller.Writer, newRollbackCommand()), newRequestCommand(), newCloudCommand(),
+		needs(caller.Writer, newRollbackCommand()), needs(caller.Provisioner, newLimitCommand()), newRequestCommand(), newCloudCommand(),
 		needs(caller.Writer, newDeleteCommand()), needs(caller.Writer, newUndeleteCommand()), needs(caller.Writer, newDestroyCommand()))
 	group("People:", newLoginCommand(), newLogoutCommand(), newContextCommand(), newUserCommand())
 	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())

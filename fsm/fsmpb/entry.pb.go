@@ -266,6 +266,12 @@ const (
 	Reason_REASON_SCOPES_NOT_INDEXED Reason = 191
 	// Uses
 	Reason_REASON_BROKER_TOO_OLD Reason = 100
+	// Limits
+	Reason_REASON_LIMIT_REACHED Reason = 110 // the result has a secret with the limit and the agent's count
+	Reason_REASON_READ_ONLY     Reason = 111
+	Reason_REASON_NOT_BROKERED  Reason = 112
+	Reason_REASON_LOSES_LIMIT   Reason = 113 // the put would make a limited secret readable
+	Reason_REASON_NO_READ_ONLY  Reason = 114
 )
 
 // Enum value maps for Reason.
@@ -333,6 +339,11 @@ var (
 		190: "REASON_OWN_SCOPES_ONLY",
 		191: "REASON_SCOPES_NOT_INDEXED",
 		100: "REASON_BROKER_TOO_OLD",
+		110: "REASON_LIMIT_REACHED",
+		111: "REASON_READ_ONLY",
+		112: "REASON_NOT_BROKERED",
+		113: "REASON_LOSES_LIMIT",
+		114: "REASON_NO_READ_ONLY",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":               0,
@@ -397,6 +408,11 @@ var (
 		"REASON_OWN_SCOPES_ONLY":    190,
 		"REASON_SCOPES_NOT_INDEXED": 191,
 		"REASON_BROKER_TOO_OLD":     100,
+		"REASON_LIMIT_REACHED":      110,
+		"REASON_READ_ONLY":          111,
+		"REASON_NOT_BROKERED":       112,
+		"REASON_LOSES_LIMIT":        113,
+		"REASON_NO_READ_ONLY":       114,
 	}
 )
 
@@ -786,6 +802,7 @@ type Access struct {
 	//	*Access_RenewCommit
 	//	*Access_Rollback
 	//	*Access_SetClientSecret
+	//	*Access_SetLimit
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1565,6 +1582,15 @@ func (x *Access) GetSetClientSecret() *SetClientSecret {
 	return nil
 }
 
+func (x *Access) GetSetLimit() *SetLimit {
+	if x != nil {
+		if x, ok := x.Op.(*Access_SetLimit); ok {
+			return x.SetLimit
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1853,6 +1879,10 @@ type Access_SetClientSecret struct {
 	SetClientSecret *SetClientSecret `protobuf:"bytes,109,opt,name=set_client_secret,json=setClientSecret,proto3,oneof"`
 }
 
+type Access_SetLimit struct {
+	SetLimit *SetLimit `protobuf:"bytes,115,opt,name=set_limit,json=setLimit,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1994,6 +2024,8 @@ func (*Access_RenewCommit) isAccess_Op() {}
 func (*Access_Rollback) isAccess_Op() {}
 
 func (*Access_SetClientSecret) isAccess_Op() {}
+
+func (*Access_SetLimit) isAccess_Op() {}
 
 // Result is what became of one access.
 type Result struct {
@@ -2249,7 +2281,7 @@ type Result_Secret struct {
 }
 
 type Result_Written struct {
-	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, rollback, renew_commit, set_client_secret
+	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, rollback, renew_commit, set_client_secret, set_limit
 }
 
 type Result_VersionList struct {
@@ -2428,7 +2460,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x8d$\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xc3$\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2529,7 +2561,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"renewBegin\x12=\n" +
 	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommit\x123\n" +
 	"\brollback\x18l \x01(\v2\x15.hexr.fsm.v1.RollbackH\x00R\brollback\x12J\n" +
-	"\x11set_client_secret\x18m \x01(\v2\x1c.hexr.fsm.v1.SetClientSecretH\x00R\x0fsetClientSecretB\x04\n" +
+	"\x11set_client_secret\x18m \x01(\v2\x1c.hexr.fsm.v1.SetClientSecretH\x00R\x0fsetClientSecret\x124\n" +
+	"\tset_limit\x18s \x01(\v2\x15.hexr.fsm.v1.SetLimitH\x00R\bsetLimitB\x04\n" +
 	"\x02op\"\xa2\b\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
@@ -2595,7 +2628,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xca\f\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xc4\r\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2659,7 +2692,12 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x18REASON_ROLLBACK_OF_GRANT\x10\\\x12\x1b\n" +
 	"\x16REASON_OWN_SCOPES_ONLY\x10\xbe\x01\x12\x1e\n" +
 	"\x19REASON_SCOPES_NOT_INDEXED\x10\xbf\x01\x12\x19\n" +
-	"\x15REASON_BROKER_TOO_OLD\x10dB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x15REASON_BROKER_TOO_OLD\x10d\x12\x18\n" +
+	"\x14REASON_LIMIT_REACHED\x10n\x12\x14\n" +
+	"\x10REASON_READ_ONLY\x10o\x12\x17\n" +
+	"\x13REASON_NOT_BROKERED\x10p\x12\x16\n" +
+	"\x12REASON_LOSES_LIMIT\x10q\x12\x17\n" +
+	"\x13REASON_NO_READ_ONLY\x10rB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once
@@ -2758,22 +2796,23 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*RenewCommit)(nil),     // 79: hexr.fsm.v1.RenewCommit
 	(*Rollback)(nil),        // 80: hexr.fsm.v1.Rollback
 	(*SetClientSecret)(nil), // 81: hexr.fsm.v1.SetClientSecret
-	(*Receipt)(nil),         // 82: hexr.fsm.v1.Receipt
-	(*Secret)(nil),          // 83: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 84: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 85: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 86: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 87: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 88: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 89: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 90: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 91: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 92: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 93: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 94: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 95: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 96: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 97: hexr.fsm.v1.SVIDGrant
+	(*SetLimit)(nil),        // 82: hexr.fsm.v1.SetLimit
+	(*Receipt)(nil),         // 83: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 84: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 85: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 86: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 87: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 88: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 89: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 90: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 91: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 92: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 93: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 94: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 95: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 96: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 97: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 98: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2854,30 +2893,31 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	79, // 75: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
 	80, // 76: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
 	81, // 77: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
-	1,  // 78: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 79: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	82, // 80: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
-	83, // 81: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	84, // 82: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	85, // 83: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	86, // 84: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	87, // 85: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	88, // 86: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	89, // 87: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	90, // 88: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	91, // 89: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	92, // 90: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	93, // 91: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	94, // 92: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	95, // 93: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	96, // 94: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	97, // 95: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 96: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	97, // [97:97] is the sub-list for method output_type
-	97, // [97:97] is the sub-list for method input_type
-	97, // [97:97] is the sub-list for extension type_name
-	97, // [97:97] is the sub-list for extension extendee
-	0,  // [0:97] is the sub-list for field type_name
+	82, // 78: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
+	1,  // 79: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 80: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	83, // 81: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	84, // 82: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	85, // 83: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	86, // 84: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	87, // 85: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	88, // 86: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	89, // 87: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	90, // 88: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	91, // 89: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	92, // 90: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	93, // 91: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	94, // 92: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	95, // 93: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	96, // 94: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	97, // 95: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	98, // 96: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 97: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	98, // [98:98] is the sub-list for method output_type
+	98, // [98:98] is the sub-list for method input_type
+	98, // [98:98] is the sub-list for extension type_name
+	98, // [98:98] is the sub-list for extension extendee
+	0,  // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2960,6 +3000,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_RenewCommit)(nil),
 		(*Access_Rollback)(nil),
 		(*Access_SetClientSecret)(nil),
+		(*Access_SetLimit)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),

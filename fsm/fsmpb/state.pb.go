@@ -122,7 +122,7 @@ func (x Exchange_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Exchange_Kind.Descriptor instead.
 func (Exchange_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{17, 0}
 }
 
 // Place has the numbers of hexr.v1.Place.
@@ -184,7 +184,7 @@ func (x Target_Place) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Target_Place.Descriptor instead.
 func (Target_Place) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{18, 0}
 }
 
 // State has the numbers of hexr.v1.SecretRequest.State.
@@ -237,7 +237,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{28, 0}
 }
 
 type Expiry_Kind int32
@@ -292,7 +292,7 @@ func (x Expiry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Expiry_Kind.Descriptor instead.
 func (Expiry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type Key_Kind int32
@@ -344,7 +344,7 @@ func (x Key_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_Kind.Descriptor instead.
 func (Key_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30, 0}
 }
 
 type Key_State int32
@@ -402,7 +402,7 @@ func (x Key_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_State.Descriptor instead.
 func (Key_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27, 1}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30, 1}
 }
 
 type Change_Kind int32
@@ -463,7 +463,7 @@ func (x Change_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Change_Kind.Descriptor instead.
 func (Change_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35, 0}
 }
 
 // Meta is the one row that says where the state stands. It is written with
@@ -1601,6 +1601,7 @@ type Head struct {
 	PurgeAt       int64                  `protobuf:"varint,29,opt,name=purge_at,json=purgeAt,proto3" json:"purge_at,omitempty"`                  // while deleted: when the undelete window ends; 0: deleted at level 0
 	ClientSecret  uint64                 `protobuf:"varint,30,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"`   // the version that overrides the client secret inside an OAuth grant; 0: none
 	Emptied       uint64                 `protobuf:"varint,31,opt,name=emptied,proto3" json:"emptied,omitempty"`                                 // the latest number given when the record last lost all its versions
+	Limit         *Limit                 `protobuf:"bytes,35,opt,name=limit,proto3" json:"limit,omitempty"`                                      // only beside a binding
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1761,6 +1762,179 @@ func (x *Head) GetEmptied() uint64 {
 	return 0
 }
 
+func (x *Head) GetLimit() *Limit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
+// Limit restricts the uses that a binding allows.
+type Limit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Requests      uint64                 `protobuf:"varint,1,opt,name=requests,proto3" json:"requests,omitempty"` // for each agent in each window; 0: no cap
+	Per           string                 `protobuf:"bytes,2,opt,name=per,proto3" json:"per,omitempty"`            // the window: second, minute, hour, day, week or month
+	ReadOnly      bool                   `protobuf:"varint,3,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Limit) Reset() {
+	*x = Limit{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Limit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Limit) ProtoMessage() {}
+
+func (x *Limit) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Limit.ProtoReflect.Descriptor instead.
+func (*Limit) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Limit) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *Limit) GetPer() string {
+	if x != nil {
+		return x.Per
+	}
+	return ""
+}
+
+func (x *Limit) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+// Counts has agents' uses of a capped record in one window.
+type Counts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EndsAt        int64                  `protobuf:"varint,1,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
+	Agents        []*Count               `protobuf:"bytes,2,rep,name=agents,proto3" json:"agents,omitempty"` // the busiest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Counts) Reset() {
+	*x = Counts{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Counts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Counts) ProtoMessage() {}
+
+func (x *Counts) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Counts.ProtoReflect.Descriptor instead.
+func (*Counts) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Counts) GetEndsAt() int64 {
+	if x != nil {
+		return x.EndsAt
+	}
+	return 0
+}
+
+func (x *Counts) GetAgents() []*Count {
+	if x != nil {
+		return x.Agents
+	}
+	return nil
+}
+
+type Count struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Agent         string                 `protobuf:"bytes,1,opt,name=agent,proto3" json:"agent,omitempty"` // its name in the record's tenant
+	Requests      uint64                 `protobuf:"varint,2,opt,name=requests,proto3" json:"requests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Count) Reset() {
+	*x = Count{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Count) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Count) ProtoMessage() {}
+
+func (x *Count) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Count.ProtoReflect.Descriptor instead.
+func (*Count) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Count) GetAgent() string {
+	if x != nil {
+		return x.Agent
+	}
+	return ""
+}
+
+func (x *Count) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
 // Binding says which requests brokers may put a value into.
 type Binding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1774,7 +1948,7 @@ type Binding struct {
 
 func (x *Binding) Reset() {
 	*x = Binding{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1960,7 @@ func (x *Binding) String() string {
 func (*Binding) ProtoMessage() {}
 
 func (x *Binding) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1973,7 @@ func (x *Binding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Binding.ProtoReflect.Descriptor instead.
 func (*Binding) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Binding) GetService() string {
@@ -1844,7 +2018,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +2030,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +2043,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Exchange) GetKind() Exchange_Kind {
@@ -1928,7 +2102,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2114,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2127,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Target) GetHost() string {
@@ -2063,7 +2237,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2075,7 +2249,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +2262,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Rotation) GetHolder() string {
@@ -2163,7 +2337,7 @@ type VersionMeta struct {
 
 func (x *VersionMeta) Reset() {
 	*x = VersionMeta{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2349,7 @@ func (x *VersionMeta) String() string {
 func (*VersionMeta) ProtoMessage() {}
 
 func (x *VersionMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2362,7 @@ func (x *VersionMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionMeta.ProtoReflect.Descriptor instead.
 func (*VersionMeta) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *VersionMeta) GetVersion() uint64 {
@@ -2305,7 +2479,7 @@ type Labels struct {
 
 func (x *Labels) Reset() {
 	*x = Labels{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2317,7 +2491,7 @@ func (x *Labels) String() string {
 func (*Labels) ProtoMessage() {}
 
 func (x *Labels) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2330,7 +2504,7 @@ func (x *Labels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Labels.ProtoReflect.Descriptor instead.
 func (*Labels) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Labels) GetLabels() map[string]string {
@@ -2352,7 +2526,7 @@ type CloudRole struct {
 
 func (x *CloudRole) Reset() {
 	*x = CloudRole{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2364,7 +2538,7 @@ func (x *CloudRole) String() string {
 func (*CloudRole) ProtoMessage() {}
 
 func (x *CloudRole) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2377,7 +2551,7 @@ func (x *CloudRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloudRole.ProtoReflect.Descriptor instead.
 func (*CloudRole) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CloudRole) GetProvider() string {
@@ -2413,7 +2587,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2425,7 +2599,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2438,7 +2612,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Value) GetSealed() []byte {
@@ -2472,7 +2646,7 @@ type Siblings struct {
 
 func (x *Siblings) Reset() {
 	*x = Siblings{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +2658,7 @@ func (x *Siblings) String() string {
 func (*Siblings) ProtoMessage() {}
 
 func (x *Siblings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +2671,7 @@ func (x *Siblings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Siblings.ProtoReflect.Descriptor instead.
 func (*Siblings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Siblings) GetScopes() uint64 {
@@ -2521,7 +2695,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2533,7 +2707,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2546,7 +2720,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Page) GetPaths() []string {
@@ -2580,7 +2754,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2766,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2779,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Usage) GetSecrets() uint64 {
@@ -2632,7 +2806,7 @@ type SecretRequests struct {
 
 func (x *SecretRequests) Reset() {
 	*x = SecretRequests{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +2818,7 @@ func (x *SecretRequests) String() string {
 func (*SecretRequests) ProtoMessage() {}
 
 func (x *SecretRequests) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +2831,7 @@ func (x *SecretRequests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequests.ProtoReflect.Descriptor instead.
 func (*SecretRequests) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SecretRequests) GetRequests() []*SecretRequest {
@@ -2684,7 +2858,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2870,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2883,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -2780,7 +2954,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2966,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2979,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Expiry) GetKind() Expiry_Kind {
@@ -2847,7 +3021,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +3033,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +3046,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Key) GetKind() Key_Kind {
@@ -2948,7 +3122,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2960,7 +3134,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2973,7 +3147,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -3001,7 +3175,7 @@ type KeyUses struct {
 
 func (x *KeyUses) Reset() {
 	*x = KeyUses{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3013,7 +3187,7 @@ func (x *KeyUses) String() string {
 func (*KeyUses) ProtoMessage() {}
 
 func (x *KeyUses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3026,7 +3200,7 @@ func (x *KeyUses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUses.ProtoReflect.Descriptor instead.
 func (*KeyUses) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeyUses) GetKeyId() uint32 {
@@ -3056,7 +3230,7 @@ type ChangeLog struct {
 
 func (x *ChangeLog) Reset() {
 	*x = ChangeLog{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3242,7 @@ func (x *ChangeLog) String() string {
 func (*ChangeLog) ProtoMessage() {}
 
 func (x *ChangeLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3081,7 +3255,7 @@ func (x *ChangeLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeLog.ProtoReflect.Descriptor instead.
 func (*ChangeLog) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ChangeLog) GetFirst() uint64 {
@@ -3123,7 +3297,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3135,7 +3309,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3148,7 +3322,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Position) GetIndex() uint64 {
@@ -3180,7 +3354,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3366,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3379,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Change) GetPosition() *Position {
@@ -3260,7 +3434,7 @@ type Blocked struct {
 
 func (x *Blocked) Reset() {
 	*x = Blocked{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3446,7 @@ func (x *Blocked) String() string {
 func (*Blocked) ProtoMessage() {}
 
 func (x *Blocked) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3459,7 @@ func (x *Blocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocked.ProtoReflect.Descriptor instead.
 func (*Blocked) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Blocked) GetSubjects() []string {
@@ -3313,7 +3487,7 @@ type Revocation struct {
 
 func (x *Revocation) Reset() {
 	*x = Revocation{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3499,7 @@ func (x *Revocation) String() string {
 func (*Revocation) ProtoMessage() {}
 
 func (x *Revocation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3512,7 @@ func (x *Revocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
 func (*Revocation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Revocation) GetSubject() string {
@@ -3365,7 +3539,7 @@ type Members struct {
 
 func (x *Members) Reset() {
 	*x = Members{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3377,7 +3551,7 @@ func (x *Members) String() string {
 func (*Members) ProtoMessage() {}
 
 func (x *Members) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3390,7 +3564,7 @@ func (x *Members) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Members.ProtoReflect.Descriptor instead.
 func (*Members) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Members) GetMembers() []*Member {
@@ -3416,7 +3590,7 @@ type Tokens struct {
 
 func (x *Tokens) Reset() {
 	*x = Tokens{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3428,7 +3602,7 @@ func (x *Tokens) String() string {
 func (*Tokens) ProtoMessage() {}
 
 func (x *Tokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3441,7 +3615,7 @@ func (x *Tokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
 func (*Tokens) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Tokens) GetTokens() []*Token {
@@ -3567,7 +3741,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\bR\x04used\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"\xc7\x04\n" +
+	"\areplace\x18\a \x01(\bR\areplace\"\xf1\x04\n" +
 	"\x04Head\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -3589,7 +3763,18 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
 	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\x12#\n" +
 	"\rclient_secret\x18\x1e \x01(\x04R\fclientSecret\x12\x18\n" +
-	"\aemptied\x18\x1f \x01(\x04R\aemptied\"\x99\x01\n" +
+	"\aemptied\x18\x1f \x01(\x04R\aemptied\x12(\n" +
+	"\x05limit\x18# \x01(\v2\x12.hexr.fsm.v1.LimitR\x05limit\"R\n" +
+	"\x05Limit\x12\x1a\n" +
+	"\brequests\x18\x01 \x01(\x04R\brequests\x12\x10\n" +
+	"\x03per\x18\x02 \x01(\tR\x03per\x12\x1b\n" +
+	"\tread_only\x18\x03 \x01(\bR\breadOnly\"M\n" +
+	"\x06Counts\x12\x17\n" +
+	"\aends_at\x18\x01 \x01(\x03R\x06endsAt\x12*\n" +
+	"\x06agents\x18\x02 \x03(\v2\x12.hexr.fsm.v1.CountR\x06agents\"9\n" +
+	"\x05Count\x12\x14\n" +
+	"\x05agent\x18\x01 \x01(\tR\x05agent\x12\x1a\n" +
+	"\brequests\x18\x02 \x01(\x04R\brequests\"\x99\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\x121\n" +
@@ -3808,7 +3993,7 @@ func file_fsm_fsmpb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(Canary)(0),              // 0: hexr.fsm.v1.Canary
 	(Exchange_Kind)(0),       // 1: hexr.fsm.v1.Exchange.Kind
@@ -3831,74 +4016,79 @@ var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(*Member)(nil),           // 18: hexr.fsm.v1.Member
 	(*Token)(nil),            // 19: hexr.fsm.v1.Token
 	(*Head)(nil),             // 20: hexr.fsm.v1.Head
-	(*Binding)(nil),          // 21: hexr.fsm.v1.Binding
-	(*Exchange)(nil),         // 22: hexr.fsm.v1.Exchange
-	(*Target)(nil),           // 23: hexr.fsm.v1.Target
-	(*Rotation)(nil),         // 24: hexr.fsm.v1.Rotation
-	(*VersionMeta)(nil),      // 25: hexr.fsm.v1.VersionMeta
-	(*Labels)(nil),           // 26: hexr.fsm.v1.Labels
-	(*CloudRole)(nil),        // 27: hexr.fsm.v1.CloudRole
-	(*Value)(nil),            // 28: hexr.fsm.v1.Value
-	(*Siblings)(nil),         // 29: hexr.fsm.v1.Siblings
-	(*Page)(nil),             // 30: hexr.fsm.v1.Page
-	(*Usage)(nil),            // 31: hexr.fsm.v1.Usage
-	(*SecretRequests)(nil),   // 32: hexr.fsm.v1.SecretRequests
-	(*SecretRequest)(nil),    // 33: hexr.fsm.v1.SecretRequest
-	(*Expiry)(nil),           // 34: hexr.fsm.v1.Expiry
-	(*Key)(nil),              // 35: hexr.fsm.v1.Key
-	(*Keys)(nil),             // 36: hexr.fsm.v1.Keys
-	(*KeyUses)(nil),          // 37: hexr.fsm.v1.KeyUses
-	(*ChangeLog)(nil),        // 38: hexr.fsm.v1.ChangeLog
-	(*Position)(nil),         // 39: hexr.fsm.v1.Position
-	(*Change)(nil),           // 40: hexr.fsm.v1.Change
-	(*Blocked)(nil),          // 41: hexr.fsm.v1.Blocked
-	(*Revocation)(nil),       // 42: hexr.fsm.v1.Revocation
-	(*Members)(nil),          // 43: hexr.fsm.v1.Members
-	(*Tokens)(nil),           // 44: hexr.fsm.v1.Tokens
-	nil,                      // 45: hexr.fsm.v1.Exchange.ParamsEntry
-	nil,                      // 46: hexr.fsm.v1.Labels.LabelsEntry
-	nil,                      // 47: hexr.fsm.v1.CloudRole.SettingsEntry
+	(*Limit)(nil),            // 21: hexr.fsm.v1.Limit
+	(*Counts)(nil),           // 22: hexr.fsm.v1.Counts
+	(*Count)(nil),            // 23: hexr.fsm.v1.Count
+	(*Binding)(nil),          // 24: hexr.fsm.v1.Binding
+	(*Exchange)(nil),         // 25: hexr.fsm.v1.Exchange
+	(*Target)(nil),           // 26: hexr.fsm.v1.Target
+	(*Rotation)(nil),         // 27: hexr.fsm.v1.Rotation
+	(*VersionMeta)(nil),      // 28: hexr.fsm.v1.VersionMeta
+	(*Labels)(nil),           // 29: hexr.fsm.v1.Labels
+	(*CloudRole)(nil),        // 30: hexr.fsm.v1.CloudRole
+	(*Value)(nil),            // 31: hexr.fsm.v1.Value
+	(*Siblings)(nil),         // 32: hexr.fsm.v1.Siblings
+	(*Page)(nil),             // 33: hexr.fsm.v1.Page
+	(*Usage)(nil),            // 34: hexr.fsm.v1.Usage
+	(*SecretRequests)(nil),   // 35: hexr.fsm.v1.SecretRequests
+	(*SecretRequest)(nil),    // 36: hexr.fsm.v1.SecretRequest
+	(*Expiry)(nil),           // 37: hexr.fsm.v1.Expiry
+	(*Key)(nil),              // 38: hexr.fsm.v1.Key
+	(*Keys)(nil),             // 39: hexr.fsm.v1.Keys
+	(*KeyUses)(nil),          // 40: hexr.fsm.v1.KeyUses
+	(*ChangeLog)(nil),        // 41: hexr.fsm.v1.ChangeLog
+	(*Position)(nil),         // 42: hexr.fsm.v1.Position
+	(*Change)(nil),           // 43: hexr.fsm.v1.Change
+	(*Blocked)(nil),          // 44: hexr.fsm.v1.Blocked
+	(*Revocation)(nil),       // 45: hexr.fsm.v1.Revocation
+	(*Members)(nil),          // 46: hexr.fsm.v1.Members
+	(*Tokens)(nil),           // 47: hexr.fsm.v1.Tokens
+	nil,                      // 48: hexr.fsm.v1.Exchange.ParamsEntry
+	nil,                      // 49: hexr.fsm.v1.Labels.LabelsEntry
+	nil,                      // 50: hexr.fsm.v1.CloudRole.SettingsEntry
 }
 var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	11, // 0: hexr.fsm.v1.Meta.configuration:type_name -> hexr.fsm.v1.Configuration
 	10, // 1: hexr.fsm.v1.Meta.marks:type_name -> hexr.fsm.v1.Mark
-	37, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
+	40, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
 	9,  // 3: hexr.fsm.v1.Meta.epoch:type_name -> hexr.fsm.v1.Epoch
 	9,  // 4: hexr.fsm.v1.Epoch.before:type_name -> hexr.fsm.v1.Epoch
 	12, // 5: hexr.fsm.v1.Configuration.servers:type_name -> hexr.fsm.v1.Server
 	15, // 6: hexr.fsm.v1.IdentityRules.rules:type_name -> hexr.fsm.v1.IdentityRule
 	17, // 7: hexr.fsm.v1.IdentityRules.refused:type_name -> hexr.fsm.v1.RefusedIdentity
-	25, // 8: hexr.fsm.v1.Head.versions:type_name -> hexr.fsm.v1.VersionMeta
-	24, // 9: hexr.fsm.v1.Head.rotation:type_name -> hexr.fsm.v1.Rotation
-	21, // 10: hexr.fsm.v1.Head.binding:type_name -> hexr.fsm.v1.Binding
-	23, // 11: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
-	22, // 12: hexr.fsm.v1.Binding.exchange:type_name -> hexr.fsm.v1.Exchange
-	1,  // 13: hexr.fsm.v1.Exchange.kind:type_name -> hexr.fsm.v1.Exchange.Kind
-	45, // 14: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
-	2,  // 15: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
-	27, // 16: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
-	0,  // 17: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
-	46, // 18: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
-	47, // 19: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
-	33, // 20: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
-	3,  // 21: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
-	4,  // 22: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
-	5,  // 23: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
-	6,  // 24: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
-	35, // 25: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
-	39, // 26: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
-	39, // 27: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
-	39, // 28: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
-	7,  // 29: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
-	42, // 30: hexr.fsm.v1.Blocked.revocations:type_name -> hexr.fsm.v1.Revocation
-	18, // 31: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
-	18, // 32: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
-	19, // 33: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	28, // 8: hexr.fsm.v1.Head.versions:type_name -> hexr.fsm.v1.VersionMeta
+	27, // 9: hexr.fsm.v1.Head.rotation:type_name -> hexr.fsm.v1.Rotation
+	24, // 10: hexr.fsm.v1.Head.binding:type_name -> hexr.fsm.v1.Binding
+	21, // 11: hexr.fsm.v1.Head.limit:type_name -> hexr.fsm.v1.Limit
+	23, // 12: hexr.fsm.v1.Counts.agents:type_name -> hexr.fsm.v1.Count
+	26, // 13: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
+	25, // 14: hexr.fsm.v1.Binding.exchange:type_name -> hexr.fsm.v1.Exchange
+	1,  // 15: hexr.fsm.v1.Exchange.kind:type_name -> hexr.fsm.v1.Exchange.Kind
+	48, // 16: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
+	2,  // 17: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
+	30, // 18: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
+	0,  // 19: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
+	49, // 20: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
+	50, // 21: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
+	36, // 22: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
+	3,  // 23: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
+	4,  // 24: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
+	5,  // 25: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
+	6,  // 26: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
+	38, // 27: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
+	42, // 28: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
+	42, // 29: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
+	42, // 30: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
+	7,  // 31: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
+	45, // 32: hexr.fsm.v1.Blocked.revocations:type_name -> hexr.fsm.v1.Revocation
+	18, // 33: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
+	18, // 34: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
+	19, // 35: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_state_proto_init() }
@@ -3906,14 +4096,14 @@ func file_fsm_fsmpb_state_proto_init() {
 	if File_fsm_fsmpb_state_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_state_proto_msgTypes[17].OneofWrappers = []any{}
+	file_fsm_fsmpb_state_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_state_proto_rawDesc), len(file_fsm_fsmpb_state_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -31,6 +31,7 @@ type Service struct {
 	}
 	Targets, Hosted targets
 	Git, Lead       bool
+	ReadOnly        bool `yaml:"read-only"`
 	Note            string
 
 	variable string // see In

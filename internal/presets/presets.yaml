@@ -27,6 +27,7 @@
 #   shared       a variable that clients prefer to the key's own, but that may hold another product's key
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
+#   read-only    its GET and HEAD requests change nothing, so `hexrd limit --read-only` accepts its keys
 #   note         what an import says about calls that differ or miss the broker even with --proxy, with {} for the key's path
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them:
@@ -199,6 +200,7 @@
   hosted: [{to: /api}, {basic: x-access-token}]
   pages: github.io
   git: true
+  read-only: true
   source: npm @octokit/rest 22.0.1, in its packages endpoint, auth-token and plugin-rest-endpoint-methods
 
 - name: gitlab
@@ -212,6 +214,7 @@
     - {to: gitlab.com, basic: oauth2, methods: [GET, POST]}
   hosted: *gitlab
   git: true
+  read-only: true
   source: PyPI python-gitlab 9.1.0, client.py; docs.gitlab.com/user/profile/personal_access_tokens
 
 - name: groq

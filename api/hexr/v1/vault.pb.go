@@ -255,7 +255,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{60, 0}
 }
 
 type PutRequest struct {
@@ -1473,6 +1473,8 @@ type SecretInfo struct {
 	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
 	OnlyBinding   bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
 	Object        bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
+	Limit         *Limit                 `protobuf:"bytes,25,opt,name=limit,proto3" json:"limit,omitempty"`                                 // unset: none
+	Usage         *LimitUsage            `protobuf:"bytes,26,opt,name=usage,proto3" json:"usage,omitempty"`                                 // only from Describe, and only if the limit has a cap
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1624,6 +1626,20 @@ func (x *SecretInfo) GetObject() bool {
 		return x.Object
 	}
 	return false
+}
+
+func (x *SecretInfo) GetLimit() *Limit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
+func (x *SecretInfo) GetUsage() *LimitUsage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
 }
 
 type DeleteRequest struct {
@@ -4359,6 +4375,265 @@ func (x *SetClientSecretResponse) GetBinding() *Binding {
 	return nil
 }
 
+// Limit restricts the uses that a binding allows.
+type Limit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Requests      uint64                 `protobuf:"varint,1,opt,name=requests,proto3" json:"requests,omitempty"`                 // the cap for each agent in each window; 0: none
+	Per           string                 `protobuf:"bytes,2,opt,name=per,proto3" json:"per,omitempty"`                            // the window, by the UTC calendar: second, minute, hour, day, week or month
+	ReadOnly      bool                   `protobuf:"varint,3,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // only GET, HEAD and git's fetch
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Limit) Reset() {
+	*x = Limit{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Limit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Limit) ProtoMessage() {}
+
+func (x *Limit) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Limit.ProtoReflect.Descriptor instead.
+func (*Limit) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *Limit) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *Limit) GetPer() string {
+	if x != nil {
+		return x.Per
+	}
+	return ""
+}
+
+func (x *Limit) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+// LimitUsage has the counts of the current window.
+type LimitUsage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
+	Agents        []*LimitUsage_Agent    `protobuf:"bytes,2,rep,name=agents,proto3" json:"agents,omitempty"` // the 20 busiest, in that order. An agent sees only itself
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitUsage) Reset() {
+	*x = LimitUsage{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitUsage) ProtoMessage() {}
+
+func (x *LimitUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitUsage.ProtoReflect.Descriptor instead.
+func (*LimitUsage) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *LimitUsage) GetEndsAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndsAt
+	}
+	return nil
+}
+
+func (x *LimitUsage) GetAgents() []*LimitUsage_Agent {
+	if x != nil {
+		return x.Agents
+	}
+	return nil
+}
+
+// SetLimitRequest needs requests, read_only or both. The one that is unset stays as it is.
+type SetLimitRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Requests      *uint64                `protobuf:"varint,3,opt,name=requests,proto3,oneof" json:"requests,omitempty"`                 // 0 lifts the cap
+	Per           string                 `protobuf:"bytes,4,opt,name=per,proto3" json:"per,omitempty"`                                  // as in Limit; empty without a cap
+	ReadOnly      *bool                  `protobuf:"varint,5,opt,name=read_only,json=readOnly,proto3,oneof" json:"read_only,omitempty"` // only for the presets github and gitlab
+	RequestId     []byte                 `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetLimitRequest) Reset() {
+	*x = SetLimitRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetLimitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetLimitRequest) ProtoMessage() {}
+
+func (x *SetLimitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetLimitRequest.ProtoReflect.Descriptor instead.
+func (*SetLimitRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *SetLimitRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *SetLimitRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *SetLimitRequest) GetRequests() uint64 {
+	if x != nil && x.Requests != nil {
+		return *x.Requests
+	}
+	return 0
+}
+
+func (x *SetLimitRequest) GetPer() string {
+	if x != nil {
+		return x.Per
+	}
+	return ""
+}
+
+func (x *SetLimitRequest) GetReadOnly() bool {
+	if x != nil && x.ReadOnly != nil {
+		return *x.ReadOnly
+	}
+	return false
+}
+
+func (x *SetLimitRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type SetLimitResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Limit         *Limit                 `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"` // unset: none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetLimitResponse) Reset() {
+	*x = SetLimitResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetLimitResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetLimitResponse) ProtoMessage() {}
+
+func (x *SetLimitResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetLimitResponse.ProtoReflect.Descriptor instead.
+func (*SetLimitResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *SetLimitResponse) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *SetLimitResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *SetLimitResponse) GetLimit() *Limit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
 type IssueTokenRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // of a cloud role
@@ -4369,7 +4644,7 @@ type IssueTokenRequest struct {
 
 func (x *IssueTokenRequest) Reset() {
 	*x = IssueTokenRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4381,7 +4656,7 @@ func (x *IssueTokenRequest) String() string {
 func (*IssueTokenRequest) ProtoMessage() {}
 
 func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4394,7 +4669,7 @@ func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenRequest.ProtoReflect.Descriptor instead.
 func (*IssueTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *IssueTokenRequest) GetPath() string {
@@ -4423,7 +4698,7 @@ type IssueTokenResponse struct {
 
 func (x *IssueTokenResponse) Reset() {
 	*x = IssueTokenResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4435,7 +4710,7 @@ func (x *IssueTokenResponse) String() string {
 func (*IssueTokenResponse) ProtoMessage() {}
 
 func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4448,7 +4723,7 @@ func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenResponse.ProtoReflect.Descriptor instead.
 func (*IssueTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *IssueTokenResponse) GetToken() string {
@@ -4490,7 +4765,7 @@ type RequestSecretRequest struct {
 
 func (x *RequestSecretRequest) Reset() {
 	*x = RequestSecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4777,7 @@ func (x *RequestSecretRequest) String() string {
 func (*RequestSecretRequest) ProtoMessage() {}
 
 func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4790,7 @@ func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestSecretRequest.ProtoReflect.Descriptor instead.
 func (*RequestSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{55}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RequestSecretRequest) GetPath() string {
@@ -4556,7 +4831,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4568,7 +4843,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4581,7 +4856,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -4648,7 +4923,7 @@ type ListRequestsRequest struct {
 
 func (x *ListRequestsRequest) Reset() {
 	*x = ListRequestsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4660,7 +4935,7 @@ func (x *ListRequestsRequest) String() string {
 func (*ListRequestsRequest) ProtoMessage() {}
 
 func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4673,7 +4948,7 @@ func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{57}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{61}
 }
 
 type ListRequestsResponse struct {
@@ -4685,7 +4960,7 @@ type ListRequestsResponse struct {
 
 func (x *ListRequestsResponse) Reset() {
 	*x = ListRequestsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4972,7 @@ func (x *ListRequestsResponse) String() string {
 func (*ListRequestsResponse) ProtoMessage() {}
 
 func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4985,7 @@ func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{58}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
@@ -4733,7 +5008,7 @@ type DenyRequestRequest struct {
 
 func (x *DenyRequestRequest) Reset() {
 	*x = DenyRequestRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +5020,7 @@ func (x *DenyRequestRequest) String() string {
 func (*DenyRequestRequest) ProtoMessage() {}
 
 func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +5033,7 @@ func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequestRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequestRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{59}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DenyRequestRequest) GetPath() string {
@@ -4794,6 +5069,58 @@ func (x *DenyRequestRequest) GetRequestId() []byte {
 		return x.RequestId
 	}
 	return nil
+}
+
+type LimitUsage_Agent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // in the secret's tenant
+	Requests      uint64                 `protobuf:"varint,2,opt,name=requests,proto3" json:"requests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitUsage_Agent) Reset() {
+	*x = LimitUsage_Agent{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitUsage_Agent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitUsage_Agent) ProtoMessage() {}
+
+func (x *LimitUsage_Agent) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitUsage_Agent.ProtoReflect.Descriptor instead.
+func (*LimitUsage_Agent) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54, 0}
+}
+
+func (x *LimitUsage_Agent) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LimitUsage_Agent) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
 }
 
 var File_api_hexr_v1_vault_proto protoreflect.FileDescriptor
@@ -4934,7 +5261,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
-	"\afolders\x18\x03 \x03(\tR\afolders\"\xfa\x05\n" +
+	"\afolders\x18\x03 \x03(\tR\afolders\"\xcb\x06\n" +
 	"\n" +
 	"SecretInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
@@ -4957,7 +5284,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"expires_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x1c\n" +
 	"\tdestroyed\x18\x0f \x01(\bR\tdestroyed\x12!\n" +
 	"\fonly_binding\x18\x10 \x01(\bR\vonlyBinding\x12\x16\n" +
-	"\x06object\x18\x11 \x01(\bR\x06object\x1a;\n" +
+	"\x06object\x18\x11 \x01(\bR\x06object\x12$\n" +
+	"\x05limit\x18\x19 \x01(\v2\x0e.hexr.v1.LimitR\x05limit\x12)\n" +
+	"\x05usage\x18\x1a \x01(\v2\x13.hexr.v1.LimitUsageR\x05usage\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x01\n" +
@@ -5264,7 +5593,34 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x17SetClientSecretResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12*\n" +
-	"\abinding\x18\x03 \x01(\v2\x10.hexr.v1.BindingR\abinding\"S\n" +
+	"\abinding\x18\x03 \x01(\v2\x10.hexr.v1.BindingR\abinding\"R\n" +
+	"\x05Limit\x12\x1a\n" +
+	"\brequests\x18\x01 \x01(\x04R\brequests\x12\x10\n" +
+	"\x03per\x18\x02 \x01(\tR\x03per\x12\x1b\n" +
+	"\tread_only\x18\x03 \x01(\bR\breadOnly\"\xad\x01\n" +
+	"\n" +
+	"LimitUsage\x123\n" +
+	"\aends_at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x121\n" +
+	"\x06agents\x18\x02 \x03(\v2\x19.hexr.v1.LimitUsage.AgentR\x06agents\x1a7\n" +
+	"\x05Agent\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\brequests\x18\x02 \x01(\x04R\brequests\"\xe0\x01\n" +
+	"\x0fSetLimitRequest\x12\x1e\n" +
+	"\x04path\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
+	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x1f\n" +
+	"\brequests\x18\x03 \x01(\x04H\x00R\brequests\x88\x01\x01\x12\x10\n" +
+	"\x03per\x18\x04 \x01(\tR\x03per\x12 \n" +
+	"\tread_only\x18\x05 \x01(\bH\x01R\breadOnly\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x06 \x01(\fR\trequestIdB\v\n" +
+	"\t_requestsB\f\n" +
+	"\n" +
+	"_read_only\"b\n" +
+	"\x10SetLimitResponse\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12$\n" +
+	"\x05limit\x18\x03 \x01(\v2\x0e.hexr.v1.LimitR\x05limit\"S\n" +
 	"\x11IssueTokenRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -5322,7 +5678,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05BASIC\x10\x03\x12\t\n" +
 	"\x05QUERY\x10\x04\x12\f\n" +
 	"\bPOSTGRES\x10\x05\x12\b\n" +
-	"\x04PATH\x10\x062\xbf\r\n" +
+	"\x04PATH\x10\x062\x80\x0e\n" +
 	"\x05Vault\x120\n" +
 	"\x03Put\x12\x13.hexr.v1.PutRequest\x1a\x14.hexr.v1.PutResponse\x120\n" +
 	"\x03Get\x12\x13.hexr.v1.GetRequest\x1a\x14.hexr.v1.GetResponse\x12?\n" +
@@ -5346,7 +5702,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"RenewBegin\x12\x1a.hexr.v1.RenewBeginRequest\x1a\x1b.hexr.v1.RenewBeginResponse\x12H\n" +
 	"\vRenewCommit\x12\x1b.hexr.v1.RenewCommitRequest\x1a\x1c.hexr.v1.RenewCommitResponse\x12T\n" +
-	"\x0fSetClientSecret\x12\x1f.hexr.v1.SetClientSecretRequest\x1a .hexr.v1.SetClientSecretResponse\x12E\n" +
+	"\x0fSetClientSecret\x12\x1f.hexr.v1.SetClientSecretRequest\x1a .hexr.v1.SetClientSecretResponse\x12?\n" +
+	"\bSetLimit\x12\x18.hexr.v1.SetLimitRequest\x1a\x19.hexr.v1.SetLimitResponse\x12E\n" +
 	"\n" +
 	"IssueToken\x12\x1a.hexr.v1.IssueTokenRequest\x1a\x1b.hexr.v1.IssueTokenResponse\x12F\n" +
 	"\rRequestSecret\x12\x1d.hexr.v1.RequestSecretRequest\x1a\x16.hexr.v1.SecretRequest\x12K\n" +
@@ -5366,7 +5723,7 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 }
 
 var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(Place)(0),                      // 0: hexr.v1.Place
 	(Exchange_Kind)(0),              // 1: hexr.v1.Exchange.Kind
@@ -5425,141 +5782,153 @@ var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(*RenewCommitResponse)(nil),     // 54: hexr.v1.RenewCommitResponse
 	(*SetClientSecretRequest)(nil),  // 55: hexr.v1.SetClientSecretRequest
 	(*SetClientSecretResponse)(nil), // 56: hexr.v1.SetClientSecretResponse
-	(*IssueTokenRequest)(nil),       // 57: hexr.v1.IssueTokenRequest
-	(*IssueTokenResponse)(nil),      // 58: hexr.v1.IssueTokenResponse
-	(*RequestSecretRequest)(nil),    // 59: hexr.v1.RequestSecretRequest
-	(*SecretRequest)(nil),           // 60: hexr.v1.SecretRequest
-	(*ListRequestsRequest)(nil),     // 61: hexr.v1.ListRequestsRequest
-	(*ListRequestsResponse)(nil),    // 62: hexr.v1.ListRequestsResponse
-	(*DenyRequestRequest)(nil),      // 63: hexr.v1.DenyRequestRequest
-	nil,                             // 64: hexr.v1.PutRequest.MetadataEntry
-	nil,                             // 65: hexr.v1.CloudRole.SettingsEntry
-	nil,                             // 66: hexr.v1.Exchange.ParamsEntry
-	nil,                             // 67: hexr.v1.PutResponse.MetadataEntry
-	nil,                             // 68: hexr.v1.GetResponse.MetadataEntry
-	nil,                             // 69: hexr.v1.SecretInfo.MetadataEntry
-	nil,                             // 70: hexr.v1.RotateStageRequest.MetadataEntry
-	nil,                             // 71: hexr.v1.RotateStageResponse.MetadataEntry
-	(*durationpb.Duration)(nil),     // 72: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),   // 73: google.protobuf.Timestamp
+	(*Limit)(nil),                   // 57: hexr.v1.Limit
+	(*LimitUsage)(nil),              // 58: hexr.v1.LimitUsage
+	(*SetLimitRequest)(nil),         // 59: hexr.v1.SetLimitRequest
+	(*SetLimitResponse)(nil),        // 60: hexr.v1.SetLimitResponse
+	(*IssueTokenRequest)(nil),       // 61: hexr.v1.IssueTokenRequest
+	(*IssueTokenResponse)(nil),      // 62: hexr.v1.IssueTokenResponse
+	(*RequestSecretRequest)(nil),    // 63: hexr.v1.RequestSecretRequest
+	(*SecretRequest)(nil),           // 64: hexr.v1.SecretRequest
+	(*ListRequestsRequest)(nil),     // 65: hexr.v1.ListRequestsRequest
+	(*ListRequestsResponse)(nil),    // 66: hexr.v1.ListRequestsResponse
+	(*DenyRequestRequest)(nil),      // 67: hexr.v1.DenyRequestRequest
+	nil,                             // 68: hexr.v1.PutRequest.MetadataEntry
+	nil,                             // 69: hexr.v1.CloudRole.SettingsEntry
+	nil,                             // 70: hexr.v1.Exchange.ParamsEntry
+	nil,                             // 71: hexr.v1.PutResponse.MetadataEntry
+	nil,                             // 72: hexr.v1.GetResponse.MetadataEntry
+	nil,                             // 73: hexr.v1.SecretInfo.MetadataEntry
+	nil,                             // 74: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                             // 75: hexr.v1.RotateStageResponse.MetadataEntry
+	(*LimitUsage_Agent)(nil),        // 76: hexr.v1.LimitUsage.Agent
+	(*durationpb.Duration)(nil),     // 77: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),   // 78: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
-	64, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	72, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	68, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
+	77, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
 	6,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
 	5,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	72, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
-	65, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
+	77, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	69, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
 	8,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	7,  // 7: hexr.v1.Binding.exchange:type_name -> hexr.v1.Exchange
 	1,  // 8: hexr.v1.Exchange.kind:type_name -> hexr.v1.Exchange.Kind
-	66, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
+	70, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
 	0,  // 10: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	73, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	78, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
 	6,  // 12: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
-	67, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
-	68, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	73, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	71, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
+	72, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	78, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
 	14, // 16: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
 	11, // 17: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
 	15, // 18: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
 	18, // 19: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	69, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	73, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	73, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	72, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	73, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	73, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	78, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	78, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	77, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	78, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
 	6,  // 25: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
 	5,  // 26: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	73, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
-	73, // 28: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
-	6,  // 29: hexr.v1.RollbackResponse.binding:type_name -> hexr.v1.Binding
-	18, // 30: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
-	31, // 31: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	73, // 32: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	73, // 33: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	73, // 34: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	2,  // 35: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	73, // 36: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	72, // 37: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	72, // 38: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	73, // 39: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	70, // 40: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	71, // 41: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	72, // 42: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
-	73, // 43: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	72, // 44: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	72, // 45: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	73, // 46: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 47: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 48: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 49: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	50, // 50: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	73, // 51: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	6,  // 52: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	73, // 53: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 54: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 55: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	73, // 56: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	73, // 57: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	60, // 58: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 59: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 60: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 61: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 62: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 63: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 64: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 65: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 66: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	27, // 67: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	29, // 68: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	32, // 69: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	34, // 70: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	36, // 71: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	38, // 72: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	40, // 73: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	42, // 74: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	44, // 75: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	46, // 76: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	48, // 77: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	51, // 78: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	53, // 79: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	55, // 80: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	57, // 81: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	59, // 82: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	61, // 83: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	63, // 84: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 85: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 86: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 87: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 88: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 89: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 90: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 91: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 92: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	28, // 93: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	30, // 94: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	33, // 95: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	35, // 96: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	37, // 97: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	39, // 98: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	41, // 99: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	43, // 100: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	45, // 101: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	47, // 102: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	49, // 103: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	52, // 104: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	54, // 105: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	56, // 106: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	58, // 107: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	60, // 108: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	62, // 109: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	60, // 110: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	85, // [85:111] is the sub-list for method output_type
-	59, // [59:85] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	78, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	57, // 28: hexr.v1.SecretInfo.limit:type_name -> hexr.v1.Limit
+	58, // 29: hexr.v1.SecretInfo.usage:type_name -> hexr.v1.LimitUsage
+	78, // 30: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
+	6,  // 31: hexr.v1.RollbackResponse.binding:type_name -> hexr.v1.Binding
+	18, // 32: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
+	31, // 33: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
+	78, // 34: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	78, // 35: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	78, // 36: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 37: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	78, // 38: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	77, // 39: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	77, // 40: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	78, // 41: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	74, // 42: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	75, // 43: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	77, // 44: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	78, // 45: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	77, // 46: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	77, // 47: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	78, // 48: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 49: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 50: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 51: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	50, // 52: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	78, // 53: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 54: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	78, // 55: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	76, // 56: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	57, // 57: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
+	78, // 58: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 59: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 60: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	78, // 61: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	78, // 62: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	64, // 63: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 64: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 65: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 66: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 67: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 68: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 69: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 70: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 71: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	27, // 72: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	29, // 73: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	32, // 74: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	34, // 75: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	36, // 76: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	38, // 77: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	40, // 78: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	42, // 79: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	44, // 80: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	46, // 81: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	48, // 82: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	51, // 83: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	53, // 84: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	55, // 85: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	59, // 86: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	61, // 87: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	63, // 88: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	65, // 89: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	67, // 90: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 91: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 92: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 93: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 94: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 95: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 96: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 97: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 98: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	28, // 99: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	30, // 100: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	33, // 101: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	35, // 102: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	37, // 103: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	39, // 104: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	41, // 105: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	43, // 106: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	45, // 107: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	47, // 108: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	49, // 109: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	52, // 110: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	54, // 111: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	56, // 112: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	60, // 113: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	62, // 114: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	64, // 115: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	66, // 116: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	64, // 117: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	91, // [91:118] is the sub-list for method output_type
+	64, // [64:91] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -5573,13 +5942,14 @@ func file_api_hexr_v1_vault_proto_init() {
 		(*BatchGetResult_Error)(nil),
 	}
 	file_api_hexr_v1_vault_proto_msgTypes[19].OneofWrappers = []any{}
+	file_api_hexr_v1_vault_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   68,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

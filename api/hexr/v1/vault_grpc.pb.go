@@ -41,6 +41,7 @@ const (
 	Vault_RenewBegin_FullMethodName      = "/hexr.v1.Vault/RenewBegin"
 	Vault_RenewCommit_FullMethodName     = "/hexr.v1.Vault/RenewCommit"
 	Vault_SetClientSecret_FullMethodName = "/hexr.v1.Vault/SetClientSecret"
+	Vault_SetLimit_FullMethodName        = "/hexr.v1.Vault/SetLimit"
 	Vault_IssueToken_FullMethodName      = "/hexr.v1.Vault/IssueToken"
 	Vault_RequestSecret_FullMethodName   = "/hexr.v1.Vault/RequestSecret"
 	Vault_ListRequests_FullMethodName    = "/hexr.v1.Vault/ListRequests"
@@ -93,6 +94,9 @@ type VaultClient interface {
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
 	// are unaffected. Needs feature level 2.
 	SetClientSecret(ctx context.Context, in *SetClientSecretRequest, opts ...grpc.CallOption) (*SetClientSecretResponse, error)
+	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
+	// are. It is audited as settings.set. Needs feature level 3.
+	SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error)
@@ -341,6 +345,16 @@ func (c *vaultClient) SetClientSecret(ctx context.Context, in *SetClientSecretRe
 	return out, nil
 }
 
+func (c *vaultClient) SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetLimitResponse)
+	err := c.cc.Invoke(ctx, Vault_SetLimit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *vaultClient) IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(IssueTokenResponse)
@@ -427,6 +441,9 @@ type VaultServer interface {
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
 	// are unaffected. Needs feature level 2.
 	SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error)
+	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
+	// are. It is audited as settings.set. Needs feature level 3.
+	SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error)
@@ -511,6 +528,9 @@ func (UnimplementedVaultServer) RenewCommit(context.Context, *RenewCommitRequest
 }
 func (UnimplementedVaultServer) SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetClientSecret not implemented")
+}
+func (UnimplementedVaultServer) SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetLimit not implemented")
 }
 func (UnimplementedVaultServer) IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method IssueToken not implemented")
@@ -934,6 +954,24 @@ func _Vault_SetClientSecret_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Vault_SetLimit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetLimitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).SetLimit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_SetLimit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).SetLimit(ctx, req.(*SetLimitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Vault_IssueToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(IssueTokenRequest)
 	if err := dec(in); err != nil {
@@ -1096,6 +1134,10 @@ var Vault_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetClientSecret",
 			Handler:    _Vault_SetClientSecret_Handler,
+		},
+		{
+			MethodName: "SetLimit",
+			Handler:    _Vault_SetLimit_Handler,
 		},
 		{
 			MethodName: "IssueToken",

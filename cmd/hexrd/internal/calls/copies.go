@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"slices"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -23,4 +24,18 @@ func Shadows(narrower *hexrv1.SecretInfo) bool { return narrower.GetByProvisione
 func LacksAllScopes(ctx context.Context, c *client.Client) bool {
 	status, err := Patiently(ctx, func() (*hexrv1.StatusResponse, error) { return c.Status(ctx) })
 	return err == nil && status.GetLevel() < 3
+}
+
+// OverlappingCopies is NarrowerCopies plus the copies in broader scopes, which the agents of scope can ask for by name.
+func OverlappingCopies(ctx context.Context, c *client.Client, path, scope string) ([]*hexrv1.SecretInfo, error) {
+	tenant := hexrv1.SplitID(scope)
+	tenant.Agent = ""
+	contains := func(broad, narrow string) bool {
+		prefix, wild := strings.CutSuffix(broad, "*")
+		return wild && broad != narrow && strings.HasPrefix(narrow, prefix)
+	}
+	all, err := list(ctx, c, client.ListOptions{Prefix: path, Scope: tenant.Scope(), AllScopes: true})
+	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool {
+		return s.GetPath() != path || !contains(scope, s.GetScope()) && !contains(s.GetScope(), scope)
+	}), err
 }

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+func TestLimit(t *testing.T) {
+	t.Parallel()
+	const scope = "spiffe://hexr.cloud/agent/acme/"
+	c := testcluster.Start(t, 1)
+	bot, ann := c.Socket("/agent/acme/bot/main", time.Hour), c.Socket("/hexr/provisioner/acme/ann", time.Hour)
+	for _, step := range []struct {
+		socket, command string
+		succeeds        bool
+		says            string // a regular expression
+	}{
+		{ann, "limit k --tenant acme", false, "give --requests"},
+		{ann, "limit k --tenant acme --requests 0/day", false, "positive number"},
+		{ann, "limit k --tenant acme --requests 5", false, "such as 500/day"},
+		{ann, "limit k --tenant acme --requests 5/year", false, "day, week or month"},
+		{ann, "limit k --tenant acme --requests 5/day", false, "NOT_FOUND"},
+		{bot, "put k", true, ""},
+		{ann, "put k --tenant acme", true, ""},
+		{ann, "limit k --tenant acme --requests 5/day", false, "NOT_BROKERED"},
+		{ann, "put k --tenant acme --broker github", true, ""},
+		{ann, "put k --agent acme/crew", true, ""},
+
+		{ann, "limit k --agent acme/crew --read-only", true, `GraphQL.*\n.*acme/\* \(no limit\).*\n$`},
+		{ann, "limit k --tenant acme --requests 5/day", true, `acme/bot/\* is not hidden.*\n.*acme/crew/\* \(read-only\)`},
+		{ann, "destroy k --all --scope " + scope + "bot/*", true, ""},
+		{ann, "limit k --requests 5/day --scope " + scope + "crew/*", true, "k: 5/day for each agent, read-only\n"},
+		{ann, "limit k --agent acme/crew --read-only=false", true, "^k: 5/day for each agent\n$"},
+		{ann, "describe k --tenant acme", true, "limit    5/day for each agent\nrequests .*\n +none yet"},
+		{bot, "describe k", true, "bot: 0 of 5"},
+		{bot, "limit k --lift --tenant acme", false, "WRONG_CLASS"},
+
+		{ann, "limit k --agent acme/crew --requests none", true, "k: no limit"},
+		{ann, "put k --tenant acme --broker none", false, "HAS_LIMIT"},
+		{ann, "limit k --tenant acme --lift", true, "^k: no limit\n$"},
+		{ann, "put k --tenant acme --broker none", true, ""},
+		{ann, "put llm --tenant acme --broker openai", true, ""},
+		{ann, "limit llm --tenant acme --read-only", false, "GitHub or GitLab"},
+		{ann, "put llm --tenant acme --broker custom --to https://api.openai.com --methods GET,HEAD", true, ""},
+	} {
+		var out strings.Builder
+		args := append(strings.Fields(step.command), "--addr", c.Addr(), "--socket", step.socket)
+		code := execute(t.Context(), args, strings.NewReader("key-0123456789"), &out, &out)
+		if (code == 0) != step.succeeds || !regexp.MustCompile(step.says).MatchString(out.String()) {
+			t.Errorf("hexrd %s: want %q, got exit code %d: %s", step.command, step.says, code, &out)
+		}
+	}
+}
