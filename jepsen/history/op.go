@@ -35,6 +35,12 @@ const (
 	Use      = "use"    // a request through a broker; Got is the key that reached the service
 )
 
+// One agent uses the key at CappedPath, and may do so CapPerSecond times in each second of log time.
+const (
+	CappedPath   = "brokered/capped"
+	CapPerSecond = 3
+)
+
 // LastWorker is the worker number of the final reads, which are made after all faults have ended.
 const LastWorker = 999
 

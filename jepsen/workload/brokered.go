@@ -23,12 +23,13 @@ const (
 // brokered is a workload in which an agent sends requests through a broker, while a provisioner replaces the key.
 type brokered struct {
 	agent, provisioner *Session
+	path               string
 	sidecar            *sidecar
-	values             atomic.Uint64
+	values             *atomic.Uint64
 }
 
 func (l *Load) addBroker(ctx context.Context, agent, broker, provisioner *Session) (err error) {
-	w := &brokered{agent: agent, provisioner: provisioner}
+	w := &brokered{agent: agent, provisioner: provisioner, path: brokeredPath, values: new(atomic.Uint64)}
 	if first := w.put(ctx, rand.New(rand.NewPCG(l.Seed, 97)), nil, len(l.workers)); first.Outcome != history.OK {
 		return fmt.Errorf("put a brokered key: %s", first.Reason)
 	}
@@ -54,7 +55,7 @@ func (w *brokered) Run(ctx context.Context, worker int, r *rand.Rand) {
 
 func (w *brokered) put(ctx context.Context, r *rand.Rand, node *arena.Node, worker int) history.Op {
 	o := history.Op{
-		Workload: "broker", Worker: worker, Kind: history.Put, Path: brokeredPath, Scope: brokeredScope,
+		Workload: "broker", Worker: worker, Kind: history.Put, Path: w.path, Scope: brokeredScope,
 		Value: fmt.Sprintf("brokered-key-%08d", w.values.Add(1)),
 	}
 	return w.provisioner.doWith(ctx, r, node, o, func(ctx context.Context, c *client.Client, o *history.Op) error {
@@ -65,7 +66,7 @@ func (w *brokered) put(ctx context.Context, r *rand.Rand, node *arena.Node, work
 }
 
 func (w *brokered) use(ctx context.Context, r *rand.Rand, node *arena.Node, worker int) history.Op {
-	o := history.Op{Workload: "broker", Worker: worker, Kind: history.Use, Path: brokeredPath, Must: history.OK}
+	o := history.Op{Workload: "broker", Worker: worker, Kind: history.Use, Path: w.path, Must: history.OK}
 	if node != nil {
 		o.Node = node.ID
 	}
