@@ -5,6 +5,7 @@ package clients
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -40,7 +41,29 @@ func (p *project) testGit(t *testing.T) {
 		})
 	}
 	p.prints(t, `hexrd run --proxy -- sh -c 'git ls-remote https://x:$GITHUB_TOKEN@github.com/acme/github.git main' | cut -f2`, "refs/heads/main")
+	t.Run("read-only", p.testReadOnlyGit)
 	p.shell(t, "echo "+keyOf("GITLAB_TOKEN")+" | hexrd put GITLAB_TOKEN --broker custom --to https://gitlab.com/acme --basic oauth2")
 	p.prints(t, "hexrd run -- git ls-remote https://gitlab.com/acme/gitlab.git main | cut -f2", "refs/heads/main")
 	p.prints(t, "cat ~/.gitconfig ~/.git-credentials", config+"\n"+stored)
+}
+
+// testReadOnlyGit uses the repositories that testGit has filled.
+func (p *project) testReadOnlyGit(t *testing.T) {
+	for name, key := range map[string]string{"github": "GITHUB_TOKEN", "gitlab": "GITLAB_TOKEN"} {
+		newest := "git -C " + filepath.Join(p.services.repos, "acme", name+".git") + " log -1 --format=%s"
+		_, log := p.shell(t, fmt.Sprintf(`hexrd limit %[1]s --read-only
+			echo %[1]s=%[3]s > again.env
+			hexrd run --import again.env -- true
+			hexrd run -- git clone -q https://%[2]s.com/acme/%[2]s.git read-%[2]s
+			cd read-%[2]s
+			hexrd run -- git -c protocol.version=0 fetch -q --refetch
+			git commit -qm change --allow-empty
+			! hexrd run -- git push -q`, key, name, keyOf(key)))
+		if !strings.Contains(log, "(READ_ONLY): this key is read-only") {
+			t.Errorf("the push to %s failed without the reason:\n%s", name, log)
+		}
+		p.prints(t, newest, "large")
+		p.shell(t, "hexrd limit "+key+" --read-only=false && hexrd run -- git -C read-"+name+" push -q")
+		p.prints(t, newest, "change")
+	}
 }
