@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -15,6 +16,7 @@ type clusterService struct {
 	hexrv1.UnsafeClusterServer // a method that is missing does not compile
 	replica                    *replica
 	backend                    ClusterBackend
+	backupsReported            func(spiffeID string, every time.Duration, failing bool) // may be nil
 }
 
 // Init begins a cluster on this node. The log remembers who asked for it: a retry gets the same

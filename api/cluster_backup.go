@@ -51,3 +51,11 @@ func (c *clusterService) BackupStored(ctx context.Context, req *hexrv1.BackupSto
 	})
 	return &hexrv1.BackupStoredResponse{}, err
 }
+
+// ReportBackups is answered without the log, since a report decides no access and changes nothing that is stored.
+func (c *clusterService) ReportBackups(ctx context.Context, req *hexrv1.ReportBackupsRequest) (*hexrv1.ReportBackupsResponse, error) {
+	if c.backupsReported != nil {
+		c.backupsReported(callOf(ctx).peer.ID, req.GetEvery().AsDuration(), req.GetFailing())
+	}
+	return &hexrv1.ReportBackupsResponse{}, nil
+}

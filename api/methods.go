@@ -143,6 +143,7 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Cluster_ActivateKey_FullMethodName, []fsm.Class{fsm.ClassOperator}, audit.OpKeyActivate, unary(s.cluster.ActivateKey)}, // nodes activate keys too, but not here
 		audited(hexrv1.Cluster_Backup_FullMethodName, audit.OpBackupCreate, nil),
 		audited(hexrv1.Cluster_BackupStored_FullMethodName, audit.OpBackupStored, unary(s.cluster.BackupStored)),
+		{hexrv1.Cluster_ReportBackups_FullMethodName, fsm.Callers(audit.OpBackupStored), 0, unary(s.cluster.ReportBackups)},
 
 		// Of other services, which put their own accesses through the log.
 		{"/hexr.cluster.v1.Peer/Propose", nodes, 0, nil}, // the log decides each access in it

@@ -66,7 +66,7 @@ func TestBackupClassCanOnlyBackUp(t *testing.T) {
 			allowed = append(allowed, path.Base(name))
 		}
 	}
-	if slices.Sort(allowed); !slices.Equal(allowed, []string{"Backup", "BackupStored", "Check", "RequireLevel", "Status", "WhoAmI"}) {
+	if slices.Sort(allowed); !slices.Equal(allowed, []string{"Backup", "BackupStored", "Check", "ReportBackups", "RequireLevel", "Status", "WhoAmI"}) {
 		t.Errorf("it may call %v", allowed)
 	}
 }
@@ -88,6 +88,7 @@ func TestChangesHaveRequestIDs(t *testing.T) {
 		hexrv1.Cluster_RequireLevel_FullMethodName: "reads", hexrv1.Cluster_FinishUpgrade_FullMethodName: "changes nothing the second time",
 		hexrv1.Cluster_TransferLeadership_FullMethodName: "leaders change by themselves, too",
 		hexrv1.Cluster_CreateToken_FullMethodName:        "a token whose answer was lost is known to nobody",
+		hexrv1.Cluster_ReportBackups_FullMethodName:      "replaces the last report",
 	}
 	for name, line := range methodTable(services{}) {
 		if line.handle == nil {

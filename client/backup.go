@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -72,5 +73,12 @@ func (b *Backup) Close() error {
 // BackupStored tells the cluster that the backup of that time is complete where it was put.
 func (c *Client) BackupStored(ctx context.Context, at time.Time) error {
 	_, err := c.cluster().BackupStored(ctx, &hexrv1.BackupStoredRequest{Time: timestamppb.New(at)})
+	return err
+}
+
+// ReportBackups tells the cluster how often this caller backs it up, and whether its last attempt failed. `hexrd status` warns
+// accordingly. Nodes up to 0.3.0 refuse the call.
+func (c *Client) ReportBackups(ctx context.Context, every time.Duration, failing bool) error {
+	_, err := c.cluster().ReportBackups(ctx, &hexrv1.ReportBackupsRequest{Every: durationpb.New(every), Failing: failing})
 	return err
 }

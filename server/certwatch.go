@@ -20,17 +20,19 @@ import (
 const (
 	// minWatchedLife leaves out certificates that software renews, which also expire whenever their workload stops.
 	minWatchedLife = 7 * 24 * time.Hour
-	maxWatched     = 256
+	// maxWatched applies to agents and to the others separately, so that thousands of agents can't hide a node's certificate.
+	maxWatched = 256
 	// keepExpired is how long the warning lasts if nobody renews the certificate or blocks its holder.
 	keepExpired = 90 * 24 * time.Hour
 )
 
-// certWatch remembers when the long-lived certificates of nodes, operators and services expire. It lives in memory. Members
+// certWatch remembers when the long-lived certificates of nodes and callers expire. It lives in memory. Members
 // exchange what they know with their status, so a renewal that one node has seen clears the warning on all, and a node that restarts
 // learns the rest again. The zero value is ready to use.
 type certWatch struct {
 	mu     sync.Mutex
 	latest map[string]*clusterpb.Validity // by SPIFFE ID: the certificate that expires last
+	agents map[string]bool                // the IDs in latest that count as agents
 }
 
 // note records a verified certificate.
@@ -41,13 +43,24 @@ func (w *certWatch) note(st *fsm.State, id string, notBefore, notAfter time.Time
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.latest == nil {
-		w.latest = map[string]*clusterpb.Validity{}
+		w.latest, w.agents = map[string]*clusterpb.Validity{}, map[string]bool{}
 	}
 	old, known := w.latest[id]
 	replaces := notAfter.Unix() > old.GetNotAfter() || !isWatched(st, id, time.Unix(old.GetNotBefore(), 0))
-	if replaces && (known || len(w.latest) < maxWatched) {
+	if replaces && (known || w.reserve(st, id)) {
 		w.latest[id] = &clusterpb.Validity{NotBefore: notBefore.Unix(), NotAfter: notAfter.Unix()}
 	}
+}
+
+// reserve reports whether there is room for another identity.
+func (w *certWatch) reserve(st *fsm.State, id string) bool {
+	if caller, _ := st.Caller(id); caller.Class != fsm.ClassAgent {
+		return len(w.latest)-len(w.agents) < maxWatched
+	}
+	if len(w.agents) < maxWatched {
+		w.agents[id] = true
+	}
+	return w.agents[id]
 }
 
 // merge records what another member knows.
@@ -57,10 +70,10 @@ func (w *certWatch) merge(st *fsm.State, known map[string]*clusterpb.Validity) {
 	}
 }
 
-// isWatched leaves out agents, which may be thousands, and what an operator has retired or revoked.
+// isWatched leaves out what an operator has retired or revoked.
 func isWatched(st *fsm.State, id string, notBefore time.Time) bool {
 	caller, err := st.Caller(id)
-	return err == nil && caller.Class != fsm.ClassAgent && !st.Blocks(caller) && !st.Revoked(caller, issuetime.Latest(notBefore)) &&
+	return err == nil && !st.Blocks(caller) && !st.Revoked(caller, issuetime.Latest(notBefore)) &&
 		(caller.Class != fsm.ClassNode || st.IsMember(caller.Name))
 }
 
@@ -71,13 +84,14 @@ func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
 	maps.DeleteFunc(w.latest, func(id string, v *clusterpb.Validity) bool {
 		return v.GetNotAfter() < time.Now().Add(-keepExpired).Unix() || st.TrustDomain != "" && !isWatched(st, id, time.Unix(v.GetNotBefore(), 0))
 	})
+	maps.DeleteFunc(w.agents, func(id string, _ bool) bool { return w.latest[id] == nil })
 	return maps.Clone(w.latest)
 }
 
 // expiring returns the certificates that are due for renewal, the earliest first.
 func (w *certWatch) expiring(st *fsm.State) (due []*hexrv1.ExpiringCertificate) {
 	for id, v := range w.known(st) {
-		if end := time.Unix(v.GetNotAfter(), 0); time.Now().After(renewBy(time.Unix(v.GetNotBefore(), 0), end)) {
+		if end := time.Unix(v.GetNotAfter(), 0); time.Now().After(issuetime.RenewBy(time.Unix(v.GetNotBefore(), 0), end)) {
 			due = append(due, &hexrv1.ExpiringCertificate{SpiffeId: id, ExpiresAt: timestamppb.New(end)})
 		}
 	}

@@ -61,15 +61,16 @@ func TestExpiringCertificates(t *testing.T) {
 	call("n2", "/hexr/witness/w", 360*day, 5*day)
 	call("n2", "/hexr/auditor/has-time", 330*day, 35*day)
 	call("n2", "/hexr/auditor/short-lived", day, time.Hour)
-	call("n2", "/agent/acme/bot/main", 360*day, 5*day)
-	warns("n1", "/hexr/witness/w", "/hexr/operator/ben")
-	if _, page := fetchPage(t, c.HTTP("/hexr/scraper/p"), "https://"+c.Addr()+"/metrics"); !strings.Contains(page, "hexrd_certificates_expiring 2\n") {
-		t.Error("the metric does not count two certificates")
+	call("n2", "/agent/acme/bot/main", 360*day, 4*day)
+	warns("n1", "/agent/acme/bot/main", "/hexr/witness/w", "/hexr/operator/ben")
+	if _, page := fetchPage(t, c.HTTP("/hexr/scraper/p"), "https://"+c.Addr()+"/metrics"); !strings.Contains(page, "hexrd_certificates_expiring 3\n") || strings.Contains(page, "acme") {
+		t.Error("the metric does not count three certificates, or names the agent")
 	}
 
 	c.Stop("n2")
 	c.StartNode("n2")
 	call("n3", "/hexr/witness/w", time.Minute, 365*day)
+	call("n3", "/agent/acme/bot/main", time.Minute, 365*day)
 	warns("n2", "/hexr/operator/ben")
 	if err := c.Client("/hexr/operator/ann").Block(t.Context(), prefix+"/hexr/operator/ben"); err != nil {
 		t.Fatal(err)

@@ -28,6 +28,7 @@ type status struct {
 	disk            *diskWatch
 	svid            svidWatch
 	certs           *certWatch
+	backups         backupWatch
 	members         *membership.Members
 }
 
@@ -108,7 +109,9 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(), Certificates: s.certificates(),
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
+		BackupReports: s.backups.known(),
 	}
+	resp.CertificateLacksAddress = slices.ContainsFunc(resp.Members, func(m *clusterpb.Member) bool { return m.GetId() == s.nodeID && s.svid.lacks(m.GetAddress()) })
 	resp.Mark, resp.MarkTerm = s.node.Mark(from)
 	return resp
 }
@@ -120,6 +123,7 @@ func (s *status) askAll(ctx context.Context) []memberStatus {
 		}
 		resp, err := s.peers.Status(ctx, m.GetId(), m.GetAddress())
 		s.certs.merge(s.node.Store().State(), resp.GetCertificates())
+		s.backups.merge(resp.GetBackupReports())
 		return resp, err
 	})
 }
@@ -150,7 +154,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 	before := s.node.Store().State() // a node that enters raft while the others are asked must still be listed
 	answers := s.askAll(ctx)
 	leader, _ := s.node.Leader()
-	resp := &hexrv1.MembersResponse{Leader: leader, ExpiringCertificates: s.certs.expiring(before)}
+	resp := &hexrv1.MembersResponse{Leader: leader, ExpiringCertificates: s.certs.expiring(before), BackupReports: s.backups.reports()}
 	var newest uint64
 	for _, a := range answers {
 		newest, resp.Level = max(newest, a.Value.GetApplied()), max(resp.Level, a.Value.GetLevel())
@@ -165,6 +169,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		if a.Err == nil {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
+			m.CertificateLacksAddress = a.Value.GetCertificateLacksAddress()
 			if a.Member.GetVoter() && !a.Value.RaftIsDown() {
 				answering++
 			}

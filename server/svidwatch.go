@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 	"log/slog"
+	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hexrdev/hexrd/identity"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 )
 
 // svidWatch tells operators that this node's own SVID is about to expire, and that it has: until
@@ -53,11 +56,20 @@ func (w *svidWatch) expired() bool {
 // overdue reports whether the SVID should have been renewed by now, and when it expires.
 func (w *svidWatch) overdue() (bool, time.Time) {
 	begin, end, err := identity.Life(w.source)
-	return err == nil && !time.Now().Before(renewBy(begin, end)), end
+	return err == nil && !time.Now().Before(issuetime.RenewBy(begin, end)), end
 }
 
-// renewBy returns when a quarter of a certificate's life is left, or 30 days if that is less. SPIRE renews at half of it.
-func renewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, 30*24*time.Hour)) }
+// lacks reports whether the SVID comes from `hexrd cert`, and is not valid for an address. Other CAs often name no hosts, or only a
+// load balancer.
+func (w *svidWatch) lacks(address string) bool {
+	svid, err := w.source.GetX509SVID()
+	host, _, _ := net.SplitHostPort(address)
+	if err != nil || host == "" {
+		return false
+	}
+	leaf := svid.Certificates[0]
+	return slices.Contains(leaf.Subject.Organization, issuetime.Organization) && leaf.VerifyHostname(host) != nil
+}
 
 // run warns once when an SVID's renewal is overdue, and once when it has expired.
 func (w *svidWatch) run(ctx context.Context) {
@@ -68,7 +80,7 @@ func (w *svidWatch) run(ctx context.Context) {
 		if err != nil {
 			return // it is closing
 		}
-		last := renewBy(begin, end)
+		last := issuetime.RenewBy(begin, end)
 		wait := time.Until(last)
 		switch now := time.Now(); {
 		case !now.Before(end):

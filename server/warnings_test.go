@@ -41,3 +41,23 @@ func TestWarningAboutAnArchiverThatNeverWorked(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryNodeKnowsTheLastBackupReport(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 2)
+	for node, failing := range map[string]bool{"n1": true, "n2": false} {
+		if err := c.Client("/hexr/backup/b", node).ReportBackups(t.Context(), time.Hour, failing); err != nil {
+			t.Fatal(err)
+		}
+		for _, asked := range []string{"n1", "n2"} {
+			operator := c.Client("/hexr/operator/ann", asked)
+			testcluster.Until(t, asked+" to know the report", func() bool {
+				m, _ := operator.Members(t.Context())
+				return len(m.GetBackupReports()) == 1 && m.GetBackupReports()[0].GetFailing() == failing
+			})
+		}
+	}
+	if c.Client("/agent/acme/bot/main").ReportBackups(t.Context(), time.Hour, true) == nil || c.Operator.ReportBackups(t.Context(), 0, true) == nil {
+		t.Error("a node accepted an agent's report, or one without an interval")
+	}
+}

@@ -73,7 +73,7 @@ func (x ChangeRequest_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChangeRequest_Kind.Descriptor instead.
 func (ChangeRequest_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14, 0}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // Refusal is a refusal.Error, as a detail of a call's error status. It is meant for whoever the calling node acts for, and reaches
@@ -617,26 +617,28 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 }
 
 type StatusResponse struct {
-	state              protoimpl.MessageState `protogen:"open.v1"`
-	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Role               string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                             // starting, leader, follower, candidate, shutdown
-	LastIndex          uint64                 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the raft log
-	Applied            uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`                      // the last index that the store has applied
-	Version            string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
-	Mark               uint64                 `protobuf:"varint,10,opt,name=mark,proto3" json:"mark,omitempty"` // the highest one of the calling node that this one knows
-	Members            []*Member              `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
-	NodeTime           int64                  `protobuf:"varint,14,opt,name=node_time,json=nodeTime,proto3" json:"node_time,omitempty"`
-	ConfigurationIndex uint64                 `protobuf:"varint,15,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
-	MarkTerm           uint64                 `protobuf:"varint,16,opt,name=mark_term,json=markTerm,proto3" json:"mark_term,omitempty"`
-	Disk               uint32                 `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                                                          // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
-	Level              uint32                 `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                                                                                        // the cluster's feature level, as far as this node has applied the log
-	MaxLevel           uint32                 `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                                  // the highest feature level that this node supports
-	Certificates       map[string]*Validity   `protobuf:"bytes,43,rep,name=certificates,proto3" json:"certificates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by SPIFFE ID: the long-lived certificates that this node knows
-	AuditKey           []byte                 `protobuf:"bytes,44,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`                                                                   // the same for all copies of this node's disk
-	Process            string                 `protobuf:"bytes,45,opt,name=process,proto3" json:"process,omitempty"`                                                                                     // random at each start, so it tells those copies apart
-	CatchingUp         bool                   `protobuf:"varint,46,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                                            // its store may lack much of what is committed
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	state                   protoimpl.MessageState   `protogen:"open.v1"`
+	Id                      string                   `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Role                    string                   `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                             // starting, leader, follower, candidate, shutdown
+	LastIndex               uint64                   `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the raft log
+	Applied                 uint64                   `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`                      // the last index that the store has applied
+	Version                 string                   `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
+	Mark                    uint64                   `protobuf:"varint,10,opt,name=mark,proto3" json:"mark,omitempty"` // the highest one of the calling node that this one knows
+	Members                 []*Member                `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
+	NodeTime                int64                    `protobuf:"varint,14,opt,name=node_time,json=nodeTime,proto3" json:"node_time,omitempty"`
+	ConfigurationIndex      uint64                   `protobuf:"varint,15,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
+	MarkTerm                uint64                   `protobuf:"varint,16,opt,name=mark_term,json=markTerm,proto3" json:"mark_term,omitempty"`
+	Disk                    uint32                   `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                                                                                 // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
+	Level                   uint32                   `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                                                                                                               // the cluster's feature level, as far as this node has applied the log
+	MaxLevel                uint32                   `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                                                         // the highest feature level that this node supports
+	Certificates            map[string]*Validity     `protobuf:"bytes,43,rep,name=certificates,proto3" json:"certificates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`                        // by SPIFFE ID: the long-lived certificates that this node knows
+	AuditKey                []byte                   `protobuf:"bytes,44,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`                                                                                          // the same for all copies of this node's disk
+	Process                 string                   `protobuf:"bytes,45,opt,name=process,proto3" json:"process,omitempty"`                                                                                                            // random at each start, so it tells those copies apart
+	CatchingUp              bool                     `protobuf:"varint,46,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                                                                   // its store may lack much of what is committed
+	BackupReports           map[string]*BackupReport `protobuf:"bytes,47,rep,name=backup_reports,json=backupReports,proto3" json:"backup_reports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by SPIFFE ID
+	CertificateLacksAddress bool                     `protobuf:"varint,48,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"`                                          // as in hexr.v1.Member
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -788,6 +790,81 @@ func (x *StatusResponse) GetCatchingUp() bool {
 	return false
 }
 
+func (x *StatusResponse) GetBackupReports() map[string]*BackupReport {
+	if x != nil {
+		return x.BackupReports
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetCertificateLacksAddress() bool {
+	if x != nil {
+		return x.CertificateLacksAddress
+	}
+	return false
+}
+
+// BackupReport is what a backup service last said. Its times are in nanoseconds.
+type BackupReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Time          int64                  `protobuf:"varint,1,opt,name=time,proto3" json:"time,omitempty"`
+	Every         int64                  `protobuf:"varint,2,opt,name=every,proto3" json:"every,omitempty"`
+	Failing       bool                   `protobuf:"varint,3,opt,name=failing,proto3" json:"failing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupReport) Reset() {
+	*x = BackupReport{}
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupReport) ProtoMessage() {}
+
+func (x *BackupReport) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
+func (*BackupReport) Descriptor() ([]byte, []int) {
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *BackupReport) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *BackupReport) GetEvery() int64 {
+	if x != nil {
+		return x.Every
+	}
+	return 0
+}
+
+func (x *BackupReport) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
 // Validity is in Unix seconds.
 type Validity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -799,7 +876,7 @@ type Validity struct {
 
 func (x *Validity) Reset() {
 	*x = Validity{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +888,7 @@ func (x *Validity) String() string {
 func (*Validity) ProtoMessage() {}
 
 func (x *Validity) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +901,7 @@ func (x *Validity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validity.ProtoReflect.Descriptor instead.
 func (*Validity) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{11}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Validity) GetNotBefore() int64 {
@@ -850,7 +927,7 @@ type RootRequest struct {
 
 func (x *RootRequest) Reset() {
 	*x = RootRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +939,7 @@ func (x *RootRequest) String() string {
 func (*RootRequest) ProtoMessage() {}
 
 func (x *RootRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +952,7 @@ func (x *RootRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RootRequest.ProtoReflect.Descriptor instead.
 func (*RootRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{12}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RootRequest) GetSize() uint64 {
@@ -894,7 +971,7 @@ type RootResponse struct {
 
 func (x *RootResponse) Reset() {
 	*x = RootResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -906,7 +983,7 @@ func (x *RootResponse) String() string {
 func (*RootResponse) ProtoMessage() {}
 
 func (x *RootResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -919,7 +996,7 @@ func (x *RootResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RootResponse.ProtoReflect.Descriptor instead.
 func (*RootResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RootResponse) GetRoot() []byte {
@@ -942,7 +1019,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -954,7 +1031,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1044,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ChangeRequest) GetKind() ChangeRequest_Kind {
@@ -1013,7 +1090,7 @@ type ChangeResponse struct {
 
 func (x *ChangeResponse) Reset() {
 	*x = ChangeResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1102,7 @@ func (x *ChangeResponse) String() string {
 func (*ChangeResponse) ProtoMessage() {}
 
 func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1115,7 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{15}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{16}
 }
 
 type CheckRemovalRequest struct {
@@ -1050,7 +1127,7 @@ type CheckRemovalRequest struct {
 
 func (x *CheckRemovalRequest) Reset() {
 	*x = CheckRemovalRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1139,7 @@ func (x *CheckRemovalRequest) String() string {
 func (*CheckRemovalRequest) ProtoMessage() {}
 
 func (x *CheckRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,7 +1152,7 @@ func (x *CheckRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRemovalRequest.ProtoReflect.Descriptor instead.
 func (*CheckRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{16}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CheckRemovalRequest) GetNodeId() string {
@@ -1094,7 +1171,7 @@ type CheckRemovalResponse struct {
 
 func (x *CheckRemovalResponse) Reset() {
 	*x = CheckRemovalResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1183,7 @@ func (x *CheckRemovalResponse) String() string {
 func (*CheckRemovalResponse) ProtoMessage() {}
 
 func (x *CheckRemovalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1196,7 @@ func (x *CheckRemovalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRemovalResponse.ProtoReflect.Descriptor instead.
 func (*CheckRemovalResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{17}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CheckRemovalResponse) GetRemoved() uint64 {
@@ -1139,7 +1216,7 @@ type KeyRequest struct {
 
 func (x *KeyRequest) Reset() {
 	*x = KeyRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +1228,7 @@ func (x *KeyRequest) String() string {
 func (*KeyRequest) ProtoMessage() {}
 
 func (x *KeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +1241,7 @@ func (x *KeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRequest.ProtoReflect.Descriptor instead.
 func (*KeyRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{18}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *KeyRequest) GetKind() string {
@@ -1190,7 +1267,7 @@ type KeyResponse struct {
 
 func (x *KeyResponse) Reset() {
 	*x = KeyResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1202,7 +1279,7 @@ func (x *KeyResponse) String() string {
 func (*KeyResponse) ProtoMessage() {}
 
 func (x *KeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1215,7 +1292,7 @@ func (x *KeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResponse.ProtoReflect.Descriptor instead.
 func (*KeyResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{19}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *KeyResponse) GetKey() []byte {
@@ -1233,7 +1310,7 @@ type KeyUseRequest struct {
 
 func (x *KeyUseRequest) Reset() {
 	*x = KeyUseRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1322,7 @@ func (x *KeyUseRequest) String() string {
 func (*KeyUseRequest) ProtoMessage() {}
 
 func (x *KeyUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1335,7 @@ func (x *KeyUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUseRequest.ProtoReflect.Descriptor instead.
 func (*KeyUseRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{20}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{21}
 }
 
 type KeyUseResponse struct {
@@ -1270,7 +1347,7 @@ type KeyUseResponse struct {
 
 func (x *KeyUseResponse) Reset() {
 	*x = KeyUseResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1359,7 @@ func (x *KeyUseResponse) String() string {
 func (*KeyUseResponse) ProtoMessage() {}
 
 func (x *KeyUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1372,7 @@ func (x *KeyUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUseResponse.ProtoReflect.Descriptor instead.
 func (*KeyUseResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{21}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *KeyUseResponse) GetKeys() []*StorageKeyUse {
@@ -1318,7 +1395,7 @@ type StorageKeyUse struct {
 
 func (x *StorageKeyUse) Reset() {
 	*x = StorageKeyUse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1330,7 +1407,7 @@ func (x *StorageKeyUse) String() string {
 func (*StorageKeyUse) ProtoMessage() {}
 
 func (x *StorageKeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1343,7 +1420,7 @@ func (x *StorageKeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageKeyUse.ProtoReflect.Descriptor instead.
 func (*StorageKeyUse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{22}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StorageKeyUse) GetKeyId() uint32 {
@@ -1385,7 +1462,7 @@ type SignRequest struct {
 
 func (x *SignRequest) Reset() {
 	*x = SignRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1474,7 @@ func (x *SignRequest) String() string {
 func (*SignRequest) ProtoMessage() {}
 
 func (x *SignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1487,7 @@ func (x *SignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignRequest.ProtoReflect.Descriptor instead.
 func (*SignRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{23}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SignRequest) GetRaftIndex() uint64 {
@@ -1443,7 +1520,7 @@ type SignResponse struct {
 
 func (x *SignResponse) Reset() {
 	*x = SignResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1532,7 @@ func (x *SignResponse) String() string {
 func (*SignResponse) ProtoMessage() {}
 
 func (x *SignResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1545,7 @@ func (x *SignResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignResponse.ProtoReflect.Descriptor instead.
 func (*SignResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{24}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SignResponse) GetNote() []byte {
@@ -1515,7 +1592,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\x8b\x05\n" +
+	"\rStatusRequest\"\x83\a\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1536,10 +1613,19 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\taudit_key\x18, \x01(\fR\bauditKey\x12\x18\n" +
 	"\aprocess\x18- \x01(\tR\aprocess\x12\x1f\n" +
 	"\vcatching_up\x18. \x01(\bR\n" +
-	"catchingUp\x1aZ\n" +
+	"catchingUp\x12Y\n" +
+	"\x0ebackup_reports\x18/ \x03(\v22.hexr.cluster.v1.StatusResponse.BackupReportsEntryR\rbackupReports\x12:\n" +
+	"\x19certificate_lacks_address\x180 \x01(\bR\x17certificateLacksAddress\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\"F\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\x1a_\n" +
+	"\x12BackupReportsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x123\n" +
+	"\x05value\x18\x02 \x01(\v2\x1d.hexr.cluster.v1.BackupReportR\x05value:\x028\x01\"R\n" +
+	"\fBackupReport\x12\x12\n" +
+	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x14\n" +
+	"\x05every\x18\x02 \x01(\x03R\x05every\x12\x18\n" +
+	"\afailing\x18\x03 \x01(\bR\afailing\"F\n" +
 	"\bValidity\x12\x1d\n" +
 	"\n" +
 	"not_before\x18\x01 \x01(\x03R\tnotBefore\x12\x1b\n" +
@@ -1611,7 +1697,7 @@ func file_cluster_clusterpb_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_cluster_clusterpb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(ChangeRequest_Kind)(0),      // 0: hexr.cluster.v1.ChangeRequest.Kind
 	(*Refusal)(nil),              // 1: hexr.cluster.v1.Refusal
@@ -1625,55 +1711,59 @@ var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*EnterResponse)(nil),        // 9: hexr.cluster.v1.EnterResponse
 	(*StatusRequest)(nil),        // 10: hexr.cluster.v1.StatusRequest
 	(*StatusResponse)(nil),       // 11: hexr.cluster.v1.StatusResponse
-	(*Validity)(nil),             // 12: hexr.cluster.v1.Validity
-	(*RootRequest)(nil),          // 13: hexr.cluster.v1.RootRequest
-	(*RootResponse)(nil),         // 14: hexr.cluster.v1.RootResponse
-	(*ChangeRequest)(nil),        // 15: hexr.cluster.v1.ChangeRequest
-	(*ChangeResponse)(nil),       // 16: hexr.cluster.v1.ChangeResponse
-	(*CheckRemovalRequest)(nil),  // 17: hexr.cluster.v1.CheckRemovalRequest
-	(*CheckRemovalResponse)(nil), // 18: hexr.cluster.v1.CheckRemovalResponse
-	(*KeyRequest)(nil),           // 19: hexr.cluster.v1.KeyRequest
-	(*KeyResponse)(nil),          // 20: hexr.cluster.v1.KeyResponse
-	(*KeyUseRequest)(nil),        // 21: hexr.cluster.v1.KeyUseRequest
-	(*KeyUseResponse)(nil),       // 22: hexr.cluster.v1.KeyUseResponse
-	(*StorageKeyUse)(nil),        // 23: hexr.cluster.v1.StorageKeyUse
-	(*SignRequest)(nil),          // 24: hexr.cluster.v1.SignRequest
-	(*SignResponse)(nil),         // 25: hexr.cluster.v1.SignResponse
-	nil,                          // 26: hexr.cluster.v1.StatusResponse.CertificatesEntry
+	(*BackupReport)(nil),         // 12: hexr.cluster.v1.BackupReport
+	(*Validity)(nil),             // 13: hexr.cluster.v1.Validity
+	(*RootRequest)(nil),          // 14: hexr.cluster.v1.RootRequest
+	(*RootResponse)(nil),         // 15: hexr.cluster.v1.RootResponse
+	(*ChangeRequest)(nil),        // 16: hexr.cluster.v1.ChangeRequest
+	(*ChangeResponse)(nil),       // 17: hexr.cluster.v1.ChangeResponse
+	(*CheckRemovalRequest)(nil),  // 18: hexr.cluster.v1.CheckRemovalRequest
+	(*CheckRemovalResponse)(nil), // 19: hexr.cluster.v1.CheckRemovalResponse
+	(*KeyRequest)(nil),           // 20: hexr.cluster.v1.KeyRequest
+	(*KeyResponse)(nil),          // 21: hexr.cluster.v1.KeyResponse
+	(*KeyUseRequest)(nil),        // 22: hexr.cluster.v1.KeyUseRequest
+	(*KeyUseResponse)(nil),       // 23: hexr.cluster.v1.KeyUseResponse
+	(*StorageKeyUse)(nil),        // 24: hexr.cluster.v1.StorageKeyUse
+	(*SignRequest)(nil),          // 25: hexr.cluster.v1.SignRequest
+	(*SignResponse)(nil),         // 26: hexr.cluster.v1.SignResponse
+	nil,                          // 27: hexr.cluster.v1.StatusResponse.CertificatesEntry
+	nil,                          // 28: hexr.cluster.v1.StatusResponse.BackupReportsEntry
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	6,  // 0: hexr.cluster.v1.JoinResponse.members:type_name -> hexr.cluster.v1.Member
 	6,  // 1: hexr.cluster.v1.JoinPeers.members:type_name -> hexr.cluster.v1.Member
 	6,  // 2: hexr.cluster.v1.StatusResponse.members:type_name -> hexr.cluster.v1.Member
-	26, // 3: hexr.cluster.v1.StatusResponse.certificates:type_name -> hexr.cluster.v1.StatusResponse.CertificatesEntry
-	0,  // 4: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
-	23, // 5: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
-	12, // 6: hexr.cluster.v1.StatusResponse.CertificatesEntry.value:type_name -> hexr.cluster.v1.Validity
-	2,  // 7: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
-	4,  // 8: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
-	8,  // 9: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
-	10, // 10: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
-	13, // 11: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
-	15, // 12: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
-	17, // 13: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
-	19, // 14: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
-	21, // 15: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
-	24, // 16: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
-	3,  // 17: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
-	5,  // 18: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
-	9,  // 19: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
-	11, // 20: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
-	14, // 21: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
-	16, // 22: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
-	18, // 23: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
-	20, // 24: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
-	22, // 25: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
-	25, // 26: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
-	17, // [17:27] is the sub-list for method output_type
-	7,  // [7:17] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	27, // 3: hexr.cluster.v1.StatusResponse.certificates:type_name -> hexr.cluster.v1.StatusResponse.CertificatesEntry
+	28, // 4: hexr.cluster.v1.StatusResponse.backup_reports:type_name -> hexr.cluster.v1.StatusResponse.BackupReportsEntry
+	0,  // 5: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
+	24, // 6: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
+	13, // 7: hexr.cluster.v1.StatusResponse.CertificatesEntry.value:type_name -> hexr.cluster.v1.Validity
+	12, // 8: hexr.cluster.v1.StatusResponse.BackupReportsEntry.value:type_name -> hexr.cluster.v1.BackupReport
+	2,  // 9: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
+	4,  // 10: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
+	8,  // 11: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
+	10, // 12: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
+	14, // 13: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
+	16, // 14: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
+	18, // 15: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
+	20, // 16: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
+	22, // 17: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
+	25, // 18: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
+	3,  // 19: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
+	5,  // 20: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
+	9,  // 21: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
+	11, // 22: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
+	15, // 23: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
+	17, // 24: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
+	19, // 25: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
+	21, // 26: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
+	23, // 27: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
+	26, // 28: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
+	19, // [19:29] is the sub-list for method output_type
+	9,  // [9:19] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }
@@ -1687,7 +1777,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_clusterpb_peer_proto_rawDesc), len(file_cluster_clusterpb_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,10 +30,11 @@ func TestBackupSchedule(t *testing.T) {
 	}
 	var log testcluster.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
+	operator := u.Socket("/hexr/operator/ann", time.Hour)
 	ended := make(chan int, 1)
 	go func() {
 		ended <- execute(ctx, []string{
-			"backup", "run", "--every", "0d1s", "--keep", "2", "--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr(),
+			"backup", "run", "--every", "0d1s", "--keep", "2", "--to", dir + "/", "--socket", operator, "--addr", u.Addr(),
 		}, strings.NewReader(""), &log, &log)
 	}()
 	stored := func() int { return strings.Count(log.String(), "a backup is stored") }
@@ -45,11 +46,20 @@ func TestBackupSchedule(t *testing.T) {
 		}
 		return strings.Contains(log.String(), "there is no directory")
 	})
+	warns := func() bool {
+		var out testcluster.Buffer
+		if code := execute(ctx, []string{"status", "--socket", operator, "--addr", u.Addr()}, nil, &out, &out); code != 0 {
+			t.Errorf("status exits with %d: %s", code, &out)
+		}
+		return strings.Contains(out.String(), "/hexr/operator/ann are failing")
+	}
+	testcluster.Until(t, "a warning", warns)
 	if err := os.Rename(dir+".0", dir); err != nil {
 		t.Fatal(err)
 	}
 	before := stored()
 	testcluster.Until(t, "it to go on", func() bool { return stored() > before })
+	testcluster.Until(t, "the warning to clear", func() bool { return !warns() })
 	cancel()
 	if code := <-ended; code != 0 {
 		t.Errorf("exit code %d: %s", code, &log)

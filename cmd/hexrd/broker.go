@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
@@ -49,6 +50,9 @@ A renewed certificate needs no restart.
 
 Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
 --connect-to. The broker ignores HTTPS_PROXY and NO_PROXY.`,
+		Example: `  hexrd cert issue /hexr/broker/acme/apps --name broker      # in the CA's directory
+  hexrd install broker --addr node1:7443 -- broker           # as root, on the agents' machine
+  HEXR_BROKER=/run/hexrd-broker/broker.sock hexrd run --identity bot -- python agent.py`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if strings.Contains(cmd.Flag("upstream-proxy").Value.String(), "@") {
@@ -120,7 +124,7 @@ func runBroker(cmd *cobra.Command) error {
 		return err
 	}
 	if who.GetClass() != "broker" {
-		return exit.Usagef("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME, or map it with `hexrd identity add --broker`", who.GetSpiffeId(), brokerIDs)
+		return calls.NotBroker(who)
 	}
 	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: route})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()

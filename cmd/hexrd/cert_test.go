@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 )
 
 // runCert runs `hexrd cert` in a directory, and returns all its output.
@@ -123,7 +124,7 @@ func TestStatusNamesExpiringCertificates(t *testing.T) {
 	t.Parallel()
 	const id = "spiffe://a.example/hexr/operator/ann"
 	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: id, ExpiresAt: timestamppb.New(time.Now().Add(time.Hour))}}}
-	if out := describe(&hexrv1.StatusResponse{Node: "n1"}, m); !strings.Contains(out, "WARNING   the certificate of "+id+" expires") {
+	if out := describe(&hexrv1.StatusResponse{Node: "n1"}, m, health.Details{}); !strings.Contains(out, "WARNING   the certificate of "+id+" expires") {
 		t.Error(out)
 	}
 }

@@ -23,7 +23,7 @@ of --dir, or an identity.
 
 The keys don't change, so copy only each cert.pem to where it is used. Nodes and brokers reload
 it without a restart. The warning in ` + "`hexrd status`" + ` clears once a caller has connected with
-its new certificate, so restart other services. For an identity that is no longer in use, delete its
+its new certificate, so restart other services and agents. For an identity that is no longer in use, delete its
 directory and run ` + "`hexrd block`" + `.
 
 If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,
@@ -55,6 +55,7 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 		}),
 	}
 	cmd.Flags().BoolVar(&r.NewKey, "new-key", false, "replace the private keys too")
+	cmd.Flags().StringVar(&r.Advertise, "advertise", "", "a moved node's HOST[:PORT], which replaces the old one in its certificate and in NAME/hexrd.yaml")
 	cmd.Flags().BoolVar(&r.DropOldCAs, "drop-old-ca", false, "remove the old CA from every ca.pem, as the last step after 'hexrd cert init --from'")
 	return cmd
 }

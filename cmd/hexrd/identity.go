@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,9 +23,9 @@ IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/PROCESS and
 spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 	}
 	cmd.AddCommand(newIdentityAddCommand(), newIdentityListCommand(),
-		clientCommand("remove ID", "Remove a rule, given by its ID or pattern; its callers lose access within seconds", cobra.ExactArgs(1),
+		clientCommand("remove RULE", "Remove a rule, given by its number, ID or pattern; its callers lose access within seconds", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {
-				id, err := clusterDomain(ctx, c).id(args[0])
+				id, err := ruleID(ctx, c, args[0])
 				if err != nil {
 					return err
 				}
@@ -34,6 +35,21 @@ spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 		clientCommand("refused", "List identities that were refused because no rule matches them, newest first", cobra.NoArgs, refusedIdentities),
 	)
 	return cmd
+}
+
+// ruleID returns the ID or pattern of the rule that an argument names. A cluster never reuses a rule's number.
+func ruleID(ctx context.Context, c *client.Client, arg string) (string, error) {
+	number, err := strconv.ParseUint(arg, 10, 32)
+	if err != nil {
+		return clusterDomain(ctx, c).id(arg)
+	}
+	all, err := c.Identities(ctx)
+	for _, rule := range all.GetRules() {
+		if uint64(rule.GetNumber()) == number {
+			return rule.GetId(), nil
+		}
+	}
+	return arg, err // for the cluster to refuse
 }
 
 func newIdentityAddCommand() *cobra.Command {

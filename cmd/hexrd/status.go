@@ -18,7 +18,8 @@ import (
 )
 
 func newStatusCommand() *cobra.Command {
-	cmd := clientCommand("status", "Show the cluster's health", cobra.NoArgs, func(ctx context.Context, o output, c *client.Client, _ []string) error {
+	var cmd *cobra.Command
+	cmd = clientCommand("status", "Show the cluster's health", cobra.NoArgs, func(ctx context.Context, o output, c *client.Client, _ []string) error {
 		s, err := c.Status(ctx)
 		if err != nil {
 			return err
@@ -32,15 +33,16 @@ func newStatusCommand() *cobra.Command {
 		m, err := c.Members(ctx)
 		if errors.Is(err, client.ErrDenied) {
 			m, err = nil, nil
+			called(cmd).WarnOfExpiry(cmd.ErrOrStderr()) // the others find theirs among the cluster's warnings
 		}
 		if err != nil {
 			return err
 		}
-		var issuers []*hexrv1.OIDCIssuer
+		more := health.Details{Dev: calledDevDir(cmd) != ""}
 		if m != nil && s.GetReady() && health.Of(s, m).HasQuorum() {
-			issuers, _ = c.OIDCIssuers(ctx) // nodes of 0.1.0 have none, and the rest of the status is still worth showing
+			more.Issuers, _ = c.OIDCIssuers(ctx) // nodes of 0.1.0 have none, and the rest of the status is still worth showing
 		}
-		err = o.one(s, "%s", describe(s, m, issuers...))
+		err = o.one(s, "%s", describe(s, m, more))
 		if err == nil && !o.json && m != nil {
 			err = showMembers(o, m)
 		}
@@ -66,12 +68,12 @@ func margin(m *hexrv1.MembersResponse) string {
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
-func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*hexrv1.OIDCIssuer) string {
+func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more health.Details) string {
 	var lines []string
 	say := func(name, format string, args ...any) {
 		lines = append(lines, fmt.Sprintf("%-10s%s", name, fmt.Sprintf(format, args...)))
 	}
-	for _, problem := range health.Problems(s, m, issuers) {
+	for _, problem := range health.Problems(s, m, more) {
 		say("WARNING", "%s", problem)
 	}
 	say("cluster", "%s", s.GetClusterId())

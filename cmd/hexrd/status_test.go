@@ -68,7 +68,7 @@ func TestStatusDoesNotTrustOldNews(t *testing.T) {
 		{Id: "n3", Suffrage: "voter", State: "unreachable"},
 		{Id: "n4", Suffrage: "nonvoter", State: "follower"},
 	}}
-	if out := describe(s, m); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    not known") ||
+	if out := describe(s, m, health.Details{}); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    not known") ||
 		!strings.Contains(out, "only 1 of 3 answer") || strings.Contains(out, "token create") { // that needs a quorum
 		t.Errorf("status says:\n%s", out)
 	}
@@ -83,7 +83,7 @@ func TestStatusOfACutOffNode(t *testing.T) {
 		{Id: "n2", Suffrage: "voter", State: "follower", Disk: "ok"},
 		{Id: "n3", Suffrage: "voter", State: "candidate", Disk: "ok"},
 	}}
-	if out := describe(s, m); !health.Of(s, m).HasQuorum() || !strings.Contains(out, "n3 has no contact with the leader") || !strings.Contains(out, "leader    n1") {
+	if out := describe(s, m, health.Details{}); !health.Of(s, m).HasQuorum() || !strings.Contains(out, "n3 has no contact with the leader") || !strings.Contains(out, "leader    n1") {
 		t.Errorf("status says:\n%s", out)
 	}
 }

@@ -13,13 +13,15 @@ const (
 	Layout = "2006-01-02T15:04:05.000Z07:00"
 	// MaxBackdate is the most that NotBefore may be backdated.
 	MaxBackdate = 5 * time.Minute
+	// Organization marks the certificates of `hexrd cert` and of logins.
+	Organization = "hexrd"
 
 	unitLayout = "issued " + Layout
 )
 
 // Subject returns the subject of a certificate that was issued at t.
 func Subject(t time.Time) pkix.Name {
-	return pkix.Name{Organization: []string{"hexrd"}, OrganizationalUnit: []string{t.UTC().Format(unitLayout)}}
+	return pkix.Name{Organization: []string{Organization}, OrganizationalUnit: []string{t.UTC().Format(unitLayout)}}
 }
 
 // Of returns the time in a certificate's subject, or else its NotBefore, which errs on the side of revoking it. It ignores a time
@@ -35,3 +37,6 @@ func Of(cert *x509.Certificate) time.Time {
 
 // Latest returns an upper bound for the issue time of a certificate. NotBefore has whole seconds.
 func Latest(notBefore time.Time) time.Time { return notBefore.Add(MaxBackdate + time.Second) }
+
+// RenewBy returns when a quarter of a certificate's life is left, or 30 days if that is less. SPIRE renews at half of it.
+func RenewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, 30*24*time.Hour)) }

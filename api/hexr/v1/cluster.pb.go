@@ -464,7 +464,8 @@ type MembersResponse struct {
 	FailuresBorne        uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers now
 	Leader               string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
 	Level                uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`                                                          // the cluster's feature level: the highest one that a member has applied
-	ExpiringCertificates []*ExpiringCertificate `protobuf:"bytes,6,rep,name=expiring_certificates,json=expiringCertificates,proto3" json:"expiring_certificates,omitempty"` // of nodes, operators and services; the earliest first
+	ExpiringCertificates []*ExpiringCertificate `protobuf:"bytes,6,rep,name=expiring_certificates,json=expiringCertificates,proto3" json:"expiring_certificates,omitempty"` // the earliest first
+	BackupReports        []*BackupReport        `protobuf:"bytes,7,rep,name=backup_reports,json=backupReports,proto3" json:"backup_reports,omitempty"`                      // the last one of each backup service; the newest first
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -541,6 +542,82 @@ func (x *MembersResponse) GetExpiringCertificates() []*ExpiringCertificate {
 	return nil
 }
 
+func (x *MembersResponse) GetBackupReports() []*BackupReport {
+	if x != nil {
+		return x.BackupReports
+	}
+	return nil
+}
+
+// BackupReport is a ReportBackupsRequest, with its caller and time.
+type BackupReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SpiffeId      string                 `protobuf:"bytes,1,opt,name=spiffe_id,json=spiffeId,proto3" json:"spiffe_id,omitempty"`
+	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	Every         *durationpb.Duration   `protobuf:"bytes,3,opt,name=every,proto3" json:"every,omitempty"`
+	Failing       bool                   `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupReport) Reset() {
+	*x = BackupReport{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupReport) ProtoMessage() {}
+
+func (x *BackupReport) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
+func (*BackupReport) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *BackupReport) GetSpiffeId() string {
+	if x != nil {
+		return x.SpiffeId
+	}
+	return ""
+}
+
+func (x *BackupReport) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *BackupReport) GetEvery() *durationpb.Duration {
+	if x != nil {
+		return x.Every
+	}
+	return nil
+}
+
+func (x *BackupReport) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
 type ExpiringCertificate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SpiffeId      string                 `protobuf:"bytes,1,opt,name=spiffe_id,json=spiffeId,proto3" json:"spiffe_id,omitempty"`
@@ -551,7 +628,7 @@ type ExpiringCertificate struct {
 
 func (x *ExpiringCertificate) Reset() {
 	*x = ExpiringCertificate{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -563,7 +640,7 @@ func (x *ExpiringCertificate) String() string {
 func (*ExpiringCertificate) ProtoMessage() {}
 
 func (x *ExpiringCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -576,7 +653,7 @@ func (x *ExpiringCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiringCertificate.ProtoReflect.Descriptor instead.
 func (*ExpiringCertificate) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ExpiringCertificate) GetSpiffeId() string {
@@ -594,23 +671,24 @@ func (x *ExpiringCertificate) GetExpiresAt() *timestamppb.Timestamp {
 }
 
 type Member struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	Suffrage      string                 `protobuf:"bytes,3,opt,name=suffrage,proto3" json:"suffrage,omitempty"` // voter, nonvoter
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`       // starting, leader, follower, candidate, unreachable; joining: admitted, and not in raft yet
-	Applied       uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`
-	Lag           uint64                 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"` // entries behind the most advanced member
-	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	Disk          string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                          // as in StatusResponse; empty if the member does not answer
-	MaxLevel      uint32                 `protobuf:"varint,41,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level that the member supports; 0 if it does not answer
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                   protoimpl.MessageState `protogen:"open.v1"`
+	Id                      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Address                 string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Suffrage                string                 `protobuf:"bytes,3,opt,name=suffrage,proto3" json:"suffrage,omitempty"` // voter, nonvoter
+	State                   string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`       // starting, leader, follower, candidate, unreachable; joining: admitted, and not in raft yet
+	Applied                 uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`
+	Lag                     uint64                 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"` // entries behind the most advanced member
+	Version                 string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
+	Disk                    string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                                         // as in StatusResponse; empty if the member does not answer
+	MaxLevel                uint32                 `protobuf:"varint,41,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                // the highest feature level that the member supports; 0 if it does not answer
+	CertificateLacksAddress bool                   `protobuf:"varint,42,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"` // its certificate comes from `hexrd cert`, and is for other hosts than that of address
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +700,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +713,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Member) GetId() string {
@@ -701,6 +779,13 @@ func (x *Member) GetMaxLevel() uint32 {
 	return 0
 }
 
+func (x *Member) GetCertificateLacksAddress() bool {
+	if x != nil {
+		return x.CertificateLacksAddress
+	}
+	return false
+}
+
 type RemoveMemberRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -711,7 +796,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +808,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +821,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveMemberRequest) GetNodeId() string {
@@ -761,7 +846,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -773,7 +858,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -786,7 +871,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 type TransferLeadershipRequest struct {
@@ -798,7 +883,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -810,7 +895,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -823,7 +908,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -842,7 +927,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +939,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +952,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() string {
@@ -885,7 +970,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +982,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +995,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 type FinishUpgradeResponse struct {
@@ -923,7 +1008,7 @@ type FinishUpgradeResponse struct {
 
 func (x *FinishUpgradeResponse) Reset() {
 	*x = FinishUpgradeResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1020,7 @@ func (x *FinishUpgradeResponse) String() string {
 func (*FinishUpgradeResponse) ProtoMessage() {}
 
 func (x *FinishUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1033,7 @@ func (x *FinishUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FinishUpgradeResponse) GetLevel() uint32 {
@@ -974,7 +1059,7 @@ type RequireLevelRequest struct {
 
 func (x *RequireLevelRequest) Reset() {
 	*x = RequireLevelRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +1071,7 @@ func (x *RequireLevelRequest) String() string {
 func (*RequireLevelRequest) ProtoMessage() {}
 
 func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +1084,7 @@ func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelRequest.ProtoReflect.Descriptor instead.
 func (*RequireLevelRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RequireLevelRequest) GetLevel() uint32 {
@@ -1017,7 +1102,7 @@ type RequireLevelResponse struct {
 
 func (x *RequireLevelResponse) Reset() {
 	*x = RequireLevelResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1029,7 +1114,7 @@ func (x *RequireLevelResponse) String() string {
 func (*RequireLevelResponse) ProtoMessage() {}
 
 func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1042,7 +1127,7 @@ func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelResponse.ProtoReflect.Descriptor instead.
 func (*RequireLevelResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 // CreateTokenRequest has no request_id. A retry makes another token, which is harmless: nobody knows the one whose
@@ -1058,7 +1143,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1155,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1168,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CreateTokenRequest) GetNodeId() string {
@@ -1120,7 +1205,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1217,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1230,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -1191,7 +1276,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1203,7 +1288,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1216,7 +1301,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 type ListTokensResponse struct {
@@ -1228,7 +1313,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1325,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1338,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -1277,7 +1362,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1374,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1387,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Token) GetId() string {
@@ -1357,7 +1442,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1454,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1467,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -1407,7 +1492,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1419,7 +1504,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1432,7 +1517,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 type GetSettingsRequest struct {
@@ -1443,7 +1528,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1540,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1553,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 type GetSettingsResponse struct {
@@ -1480,7 +1565,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1492,7 +1577,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1505,7 +1590,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetSettingsResponse) GetSettings() map[string]string {
@@ -1526,7 +1611,7 @@ type SetSettingRequest struct {
 
 func (x *SetSettingRequest) Reset() {
 	*x = SetSettingRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1623,7 @@ func (x *SetSettingRequest) String() string {
 func (*SetSettingRequest) ProtoMessage() {}
 
 func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1636,7 @@ func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingRequest.ProtoReflect.Descriptor instead.
 func (*SetSettingRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SetSettingRequest) GetName() string {
@@ -1584,7 +1669,7 @@ type SetSettingResponse struct {
 
 func (x *SetSettingResponse) Reset() {
 	*x = SetSettingResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1596,7 +1681,7 @@ func (x *SetSettingResponse) String() string {
 func (*SetSettingResponse) ProtoMessage() {}
 
 func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1609,7 +1694,7 @@ func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingResponse.ProtoReflect.Descriptor instead.
 func (*SetSettingResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SetSettingResponse) GetSettings() map[string]string {
@@ -1632,7 +1717,7 @@ type BlockRequest struct {
 
 func (x *BlockRequest) Reset() {
 	*x = BlockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1729,7 @@ func (x *BlockRequest) String() string {
 func (*BlockRequest) ProtoMessage() {}
 
 func (x *BlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1742,7 @@ func (x *BlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRequest.ProtoReflect.Descriptor instead.
 func (*BlockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BlockRequest) GetSubject() string {
@@ -1689,7 +1774,7 @@ type BlockResponse struct {
 
 func (x *BlockResponse) Reset() {
 	*x = BlockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +1786,7 @@ func (x *BlockResponse) String() string {
 func (*BlockResponse) ProtoMessage() {}
 
 func (x *BlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +1799,7 @@ func (x *BlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockResponse.ProtoReflect.Descriptor instead.
 func (*BlockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 type UnblockRequest struct {
@@ -1727,7 +1812,7 @@ type UnblockRequest struct {
 
 func (x *UnblockRequest) Reset() {
 	*x = UnblockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1739,7 +1824,7 @@ func (x *UnblockRequest) String() string {
 func (*UnblockRequest) ProtoMessage() {}
 
 func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1752,7 +1837,7 @@ func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockRequest.ProtoReflect.Descriptor instead.
 func (*UnblockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UnblockRequest) GetSubject() string {
@@ -1777,7 +1862,7 @@ type UnblockResponse struct {
 
 func (x *UnblockResponse) Reset() {
 	*x = UnblockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1789,7 +1874,7 @@ func (x *UnblockResponse) String() string {
 func (*UnblockResponse) ProtoMessage() {}
 
 func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1802,7 +1887,7 @@ func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockResponse.ProtoReflect.Descriptor instead.
 func (*UnblockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 type ListBlocksRequest struct {
@@ -1813,7 +1898,7 @@ type ListBlocksRequest struct {
 
 func (x *ListBlocksRequest) Reset() {
 	*x = ListBlocksRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +1910,7 @@ func (x *ListBlocksRequest) String() string {
 func (*ListBlocksRequest) ProtoMessage() {}
 
 func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +1923,7 @@ func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksRequest.ProtoReflect.Descriptor instead.
 func (*ListBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type ListBlocksResponse struct {
@@ -1851,7 +1936,7 @@ type ListBlocksResponse struct {
 
 func (x *ListBlocksResponse) Reset() {
 	*x = ListBlocksResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +1948,7 @@ func (x *ListBlocksResponse) String() string {
 func (*ListBlocksResponse) ProtoMessage() {}
 
 func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +1961,7 @@ func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ListBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListBlocksResponse) GetSubjects() []string {
@@ -1904,7 +1989,7 @@ type Revocation struct {
 
 func (x *Revocation) Reset() {
 	*x = Revocation{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2001,7 @@ func (x *Revocation) String() string {
 func (*Revocation) ProtoMessage() {}
 
 func (x *Revocation) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2014,7 @@ func (x *Revocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
 func (*Revocation) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Revocation) GetSubject() string {
@@ -1965,7 +2050,7 @@ type IdentityRule struct {
 
 func (x *IdentityRule) Reset() {
 	*x = IdentityRule{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +2062,7 @@ func (x *IdentityRule) String() string {
 func (*IdentityRule) ProtoMessage() {}
 
 func (x *IdentityRule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +2075,7 @@ func (x *IdentityRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRule.ProtoReflect.Descriptor instead.
 func (*IdentityRule) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *IdentityRule) GetNumber() uint32 {
@@ -2059,7 +2144,7 @@ type AddIdentityRequest struct {
 
 func (x *AddIdentityRequest) Reset() {
 	*x = AddIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2156,7 @@ func (x *AddIdentityRequest) String() string {
 func (*AddIdentityRequest) ProtoMessage() {}
 
 func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2169,7 @@ func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityRequest.ProtoReflect.Descriptor instead.
 func (*AddIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddIdentityRequest) GetRule() *IdentityRule {
@@ -2110,7 +2195,7 @@ type AddIdentityResponse struct {
 
 func (x *AddIdentityResponse) Reset() {
 	*x = AddIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2207,7 @@ func (x *AddIdentityResponse) String() string {
 func (*AddIdentityResponse) ProtoMessage() {}
 
 func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2220,7 @@ func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityResponse.ProtoReflect.Descriptor instead.
 func (*AddIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AddIdentityResponse) GetRule() *IdentityRule {
@@ -2155,7 +2240,7 @@ type RemoveIdentityRequest struct {
 
 func (x *RemoveIdentityRequest) Reset() {
 	*x = RemoveIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2252,7 @@ func (x *RemoveIdentityRequest) String() string {
 func (*RemoveIdentityRequest) ProtoMessage() {}
 
 func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2265,7 @@ func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RemoveIdentityRequest) GetId() string {
@@ -2205,7 +2290,7 @@ type RemoveIdentityResponse struct {
 
 func (x *RemoveIdentityResponse) Reset() {
 	*x = RemoveIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2302,7 @@ func (x *RemoveIdentityResponse) String() string {
 func (*RemoveIdentityResponse) ProtoMessage() {}
 
 func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2315,7 @@ func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 type ListIdentitiesRequest struct {
@@ -2241,7 +2326,7 @@ type ListIdentitiesRequest struct {
 
 func (x *ListIdentitiesRequest) Reset() {
 	*x = ListIdentitiesRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2253,7 +2338,7 @@ func (x *ListIdentitiesRequest) String() string {
 func (*ListIdentitiesRequest) ProtoMessage() {}
 
 func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2351,7 @@ func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesRequest.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 type ListIdentitiesResponse struct {
@@ -2279,7 +2364,7 @@ type ListIdentitiesResponse struct {
 
 func (x *ListIdentitiesResponse) Reset() {
 	*x = ListIdentitiesResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2291,7 +2376,7 @@ func (x *ListIdentitiesResponse) String() string {
 func (*ListIdentitiesResponse) ProtoMessage() {}
 
 func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2304,7 +2389,7 @@ func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesResponse.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListIdentitiesResponse) GetRules() []*IdentityRule {
@@ -2332,7 +2417,7 @@ type RefusedIdentity struct {
 
 func (x *RefusedIdentity) Reset() {
 	*x = RefusedIdentity{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2344,7 +2429,7 @@ func (x *RefusedIdentity) String() string {
 func (*RefusedIdentity) ProtoMessage() {}
 
 func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2357,7 +2442,7 @@ func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedIdentity.ProtoReflect.Descriptor instead.
 func (*RefusedIdentity) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RefusedIdentity) GetId() string {
@@ -2390,7 +2475,7 @@ type TestIdentityRequest struct {
 
 func (x *TestIdentityRequest) Reset() {
 	*x = TestIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2402,7 +2487,7 @@ func (x *TestIdentityRequest) String() string {
 func (*TestIdentityRequest) ProtoMessage() {}
 
 func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2415,7 +2500,7 @@ func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityRequest.ProtoReflect.Descriptor instead.
 func (*TestIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TestIdentityRequest) GetId() string {
@@ -2440,7 +2525,7 @@ type TestIdentityResponse struct {
 
 func (x *TestIdentityResponse) Reset() {
 	*x = TestIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2452,7 +2537,7 @@ func (x *TestIdentityResponse) String() string {
 func (*TestIdentityResponse) ProtoMessage() {}
 
 func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2465,7 +2550,7 @@ func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityResponse.ProtoReflect.Descriptor instead.
 func (*TestIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *TestIdentityResponse) GetClass() string {
@@ -2525,7 +2610,7 @@ type KeysStatusRequest struct {
 
 func (x *KeysStatusRequest) Reset() {
 	*x = KeysStatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2622,7 @@ func (x *KeysStatusRequest) String() string {
 func (*KeysStatusRequest) ProtoMessage() {}
 
 func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2635,7 @@ func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeysStatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 type KeysStatusResponse struct {
@@ -2562,7 +2647,7 @@ type KeysStatusResponse struct {
 
 func (x *KeysStatusResponse) Reset() {
 	*x = KeysStatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2574,7 +2659,7 @@ func (x *KeysStatusResponse) String() string {
 func (*KeysStatusResponse) ProtoMessage() {}
 
 func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2587,7 +2672,7 @@ func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusResponse.ProtoReflect.Descriptor instead.
 func (*KeysStatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeysStatusResponse) GetKeys() []*Key {
@@ -2616,7 +2701,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2713,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2726,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Key) GetKind() string {
@@ -2734,7 +2819,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2831,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2844,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeyUse) GetNode() string {
@@ -2807,7 +2892,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +2904,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +2917,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RotateKeysRequest) GetKind() string {
@@ -2858,7 +2943,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +2955,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +2968,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RotateKeysResponse) GetKeys() []*Key {
@@ -2906,7 +2991,7 @@ type ActivateKeyRequest struct {
 
 func (x *ActivateKeyRequest) Reset() {
 	*x = ActivateKeyRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2918,7 +3003,7 @@ func (x *ActivateKeyRequest) String() string {
 func (*ActivateKeyRequest) ProtoMessage() {}
 
 func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2931,7 +3016,7 @@ func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyRequest.ProtoReflect.Descriptor instead.
 func (*ActivateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ActivateKeyRequest) GetId() string {
@@ -2964,7 +3049,7 @@ type ActivateKeyResponse struct {
 
 func (x *ActivateKeyResponse) Reset() {
 	*x = ActivateKeyResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2976,7 +3061,7 @@ func (x *ActivateKeyResponse) String() string {
 func (*ActivateKeyResponse) ProtoMessage() {}
 
 func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2989,7 +3074,7 @@ func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyResponse.ProtoReflect.Descriptor instead.
 func (*ActivateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ActivateKeyResponse) GetKey() *Key {
@@ -3007,7 +3092,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3104,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3117,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 // BackupResponse is a part of a backup. The first one has no data.
@@ -3048,7 +3133,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3145,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3158,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BackupResponse) GetClusterId() string {
@@ -3114,7 +3199,7 @@ type BackupStoredRequest struct {
 
 func (x *BackupStoredRequest) Reset() {
 	*x = BackupStoredRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3211,7 @@ func (x *BackupStoredRequest) String() string {
 func (*BackupStoredRequest) ProtoMessage() {}
 
 func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3224,7 @@ func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredRequest.ProtoReflect.Descriptor instead.
 func (*BackupStoredRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *BackupStoredRequest) GetTime() *timestamppb.Timestamp {
@@ -3164,7 +3249,7 @@ type BackupStoredResponse struct {
 
 func (x *BackupStoredResponse) Reset() {
 	*x = BackupStoredResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3261,7 @@ func (x *BackupStoredResponse) String() string {
 func (*BackupStoredResponse) ProtoMessage() {}
 
 func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3274,96 @@ func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredResponse.ProtoReflect.Descriptor instead.
 func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{57}
+}
+
+// ReportBackupsRequest has no error text, which could quote a bucket's credentials.
+type ReportBackupsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Every         *durationpb.Duration   `protobuf:"bytes,1,opt,name=every,proto3" json:"every,omitempty"`      // time between backups
+	Failing       bool                   `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"` // the last attempt failed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportBackupsRequest) Reset() {
+	*x = ReportBackupsRequest{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportBackupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportBackupsRequest) ProtoMessage() {}
+
+func (x *ReportBackupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportBackupsRequest.ProtoReflect.Descriptor instead.
+func (*ReportBackupsRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *ReportBackupsRequest) GetEvery() *durationpb.Duration {
+	if x != nil {
+		return x.Every
+	}
+	return nil
+}
+
+func (x *ReportBackupsRequest) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
+type ReportBackupsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportBackupsResponse) Reset() {
+	*x = ReportBackupsResponse{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportBackupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportBackupsResponse) ProtoMessage() {}
+
+func (x *ReportBackupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportBackupsResponse.ProtoReflect.Descriptor instead.
+func (*ReportBackupsResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 var File_api_hexr_v1_cluster_proto protoreflect.FileDescriptor
@@ -3235,18 +3409,24 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x185 \x01(\rR\bmaxLevel\x12=\n" +
 	"\flast_archive\x186 \x01(\v2\x1a.google.protobuf.TimestampR\vlastArchive\"\x10\n" +
-	"\x0eMembersRequest\"\xfc\x01\n" +
+	"\x0eMembersRequest\"\xba\x02\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
 	"\x06voters\x18\x02 \x01(\rR\x06voters\x12%\n" +
 	"\x0efailures_borne\x18\x03 \x01(\rR\rfailuresBorne\x12\x16\n" +
 	"\x06leader\x18\x04 \x01(\tR\x06leader\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12Q\n" +
-	"\x15expiring_certificates\x18\x06 \x03(\v2\x1c.hexr.v1.ExpiringCertificateR\x14expiringCertificates\"m\n" +
+	"\x15expiring_certificates\x18\x06 \x03(\v2\x1c.hexr.v1.ExpiringCertificateR\x14expiringCertificates\x12<\n" +
+	"\x0ebackup_reports\x18\a \x03(\v2\x15.hexr.v1.BackupReportR\rbackupReports\"\xa6\x01\n" +
+	"\fBackupReport\x12\x1b\n" +
+	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x12.\n" +
+	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12/\n" +
+	"\x05every\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05every\x12\x18\n" +
+	"\afailing\x18\x04 \x01(\bR\afailing\"m\n" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xdb\x01\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x97\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3256,7 +3436,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x12\n" +
 	"\x04disk\x18( \x01(\tR\x04disk\x12\x1b\n" +
-	"\tmax_level\x18) \x01(\rR\bmaxLevel\"X\n" +
+	"\tmax_level\x18) \x01(\rR\bmaxLevel\x12:\n" +
+	"\x19certificate_lacks_address\x18* \x01(\bR\x17certificateLacksAddress\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -3430,7 +3611,12 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\xbaH\x03\xc8\x01\x01R\x04time\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\fR\trequestId\"\x16\n" +
-	"\x14BackupStoredResponse2\xc8\r\n" +
+	"\x14BackupStoredResponse\"p\n" +
+	"\x14ReportBackupsRequest\x12>\n" +
+	"\x05every\x18\x01 \x01(\v2\x19.google.protobuf.DurationB\r\xbaH\n" +
+	"\xc8\x01\x01\xaa\x01\x042\x02\b\x01R\x05every\x12\x18\n" +
+	"\afailing\x18\x02 \x01(\bR\afailing\"\x17\n" +
+	"\x15ReportBackupsResponse2\x98\x0e\n" +
 	"\aCluster\x123\n" +
 	"\x04Init\x12\x14.hexr.v1.InitRequest\x1a\x15.hexr.v1.InitResponse\x129\n" +
 	"\x06Status\x12\x16.hexr.v1.StatusRequest\x1a\x17.hexr.v1.StatusResponse\x12<\n" +
@@ -3460,7 +3646,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"RotateKeys\x12\x1a.hexr.v1.RotateKeysRequest\x1a\x1b.hexr.v1.RotateKeysResponse\x12H\n" +
 	"\vActivateKey\x12\x1b.hexr.v1.ActivateKeyRequest\x1a\x1c.hexr.v1.ActivateKeyResponse\x12;\n" +
 	"\x06Backup\x12\x16.hexr.v1.BackupRequest\x1a\x17.hexr.v1.BackupResponse0\x01\x12K\n" +
-	"\fBackupStored\x12\x1c.hexr.v1.BackupStoredRequest\x1a\x1d.hexr.v1.BackupStoredResponseB-Z+github.com/hexrdev/hexrd/api/hexr/v1;hexrv1b\x06proto3"
+	"\fBackupStored\x12\x1c.hexr.v1.BackupStoredRequest\x1a\x1d.hexr.v1.BackupStoredResponse\x12N\n" +
+	"\rReportBackups\x12\x1d.hexr.v1.ReportBackupsRequest\x1a\x1e.hexr.v1.ReportBackupsResponseB-Z+github.com/hexrdev/hexrd/api/hexr/v1;hexrv1b\x06proto3"
 
 var (
 	file_api_hexr_v1_cluster_proto_rawDescOnce sync.Once
@@ -3474,7 +3661,7 @@ func file_api_hexr_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_cluster_proto_rawDescData
 }
 
-var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*InitRequest)(nil),                // 0: hexr.v1.InitRequest
 	(*InitialToken)(nil),               // 1: hexr.v1.InitialToken
@@ -3483,147 +3670,156 @@ var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*StatusResponse)(nil),             // 4: hexr.v1.StatusResponse
 	(*MembersRequest)(nil),             // 5: hexr.v1.MembersRequest
 	(*MembersResponse)(nil),            // 6: hexr.v1.MembersResponse
-	(*ExpiringCertificate)(nil),        // 7: hexr.v1.ExpiringCertificate
-	(*Member)(nil),                     // 8: hexr.v1.Member
-	(*RemoveMemberRequest)(nil),        // 9: hexr.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 10: hexr.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 11: hexr.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 12: hexr.v1.TransferLeadershipResponse
-	(*FinishUpgradeRequest)(nil),       // 13: hexr.v1.FinishUpgradeRequest
-	(*FinishUpgradeResponse)(nil),      // 14: hexr.v1.FinishUpgradeResponse
-	(*RequireLevelRequest)(nil),        // 15: hexr.v1.RequireLevelRequest
-	(*RequireLevelResponse)(nil),       // 16: hexr.v1.RequireLevelResponse
-	(*CreateTokenRequest)(nil),         // 17: hexr.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 18: hexr.v1.CreateTokenResponse
-	(*ListTokensRequest)(nil),          // 19: hexr.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),         // 20: hexr.v1.ListTokensResponse
-	(*Token)(nil),                      // 21: hexr.v1.Token
-	(*RevokeTokenRequest)(nil),         // 22: hexr.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),        // 23: hexr.v1.RevokeTokenResponse
-	(*GetSettingsRequest)(nil),         // 24: hexr.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),        // 25: hexr.v1.GetSettingsResponse
-	(*SetSettingRequest)(nil),          // 26: hexr.v1.SetSettingRequest
-	(*SetSettingResponse)(nil),         // 27: hexr.v1.SetSettingResponse
-	(*BlockRequest)(nil),               // 28: hexr.v1.BlockRequest
-	(*BlockResponse)(nil),              // 29: hexr.v1.BlockResponse
-	(*UnblockRequest)(nil),             // 30: hexr.v1.UnblockRequest
-	(*UnblockResponse)(nil),            // 31: hexr.v1.UnblockResponse
-	(*ListBlocksRequest)(nil),          // 32: hexr.v1.ListBlocksRequest
-	(*ListBlocksResponse)(nil),         // 33: hexr.v1.ListBlocksResponse
-	(*Revocation)(nil),                 // 34: hexr.v1.Revocation
-	(*IdentityRule)(nil),               // 35: hexr.v1.IdentityRule
-	(*AddIdentityRequest)(nil),         // 36: hexr.v1.AddIdentityRequest
-	(*AddIdentityResponse)(nil),        // 37: hexr.v1.AddIdentityResponse
-	(*RemoveIdentityRequest)(nil),      // 38: hexr.v1.RemoveIdentityRequest
-	(*RemoveIdentityResponse)(nil),     // 39: hexr.v1.RemoveIdentityResponse
-	(*ListIdentitiesRequest)(nil),      // 40: hexr.v1.ListIdentitiesRequest
-	(*ListIdentitiesResponse)(nil),     // 41: hexr.v1.ListIdentitiesResponse
-	(*RefusedIdentity)(nil),            // 42: hexr.v1.RefusedIdentity
-	(*TestIdentityRequest)(nil),        // 43: hexr.v1.TestIdentityRequest
-	(*TestIdentityResponse)(nil),       // 44: hexr.v1.TestIdentityResponse
-	(*KeysStatusRequest)(nil),          // 45: hexr.v1.KeysStatusRequest
-	(*KeysStatusResponse)(nil),         // 46: hexr.v1.KeysStatusResponse
-	(*Key)(nil),                        // 47: hexr.v1.Key
-	(*KeyUse)(nil),                     // 48: hexr.v1.KeyUse
-	(*RotateKeysRequest)(nil),          // 49: hexr.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),         // 50: hexr.v1.RotateKeysResponse
-	(*ActivateKeyRequest)(nil),         // 51: hexr.v1.ActivateKeyRequest
-	(*ActivateKeyResponse)(nil),        // 52: hexr.v1.ActivateKeyResponse
-	(*BackupRequest)(nil),              // 53: hexr.v1.BackupRequest
-	(*BackupResponse)(nil),             // 54: hexr.v1.BackupResponse
-	(*BackupStoredRequest)(nil),        // 55: hexr.v1.BackupStoredRequest
-	(*BackupStoredResponse)(nil),       // 56: hexr.v1.BackupStoredResponse
-	nil,                                // 57: hexr.v1.GetSettingsResponse.SettingsEntry
-	nil,                                // 58: hexr.v1.SetSettingResponse.SettingsEntry
-	(*timestamppb.Timestamp)(nil),      // 59: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 60: google.protobuf.Duration
+	(*BackupReport)(nil),               // 7: hexr.v1.BackupReport
+	(*ExpiringCertificate)(nil),        // 8: hexr.v1.ExpiringCertificate
+	(*Member)(nil),                     // 9: hexr.v1.Member
+	(*RemoveMemberRequest)(nil),        // 10: hexr.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 11: hexr.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 12: hexr.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 13: hexr.v1.TransferLeadershipResponse
+	(*FinishUpgradeRequest)(nil),       // 14: hexr.v1.FinishUpgradeRequest
+	(*FinishUpgradeResponse)(nil),      // 15: hexr.v1.FinishUpgradeResponse
+	(*RequireLevelRequest)(nil),        // 16: hexr.v1.RequireLevelRequest
+	(*RequireLevelResponse)(nil),       // 17: hexr.v1.RequireLevelResponse
+	(*CreateTokenRequest)(nil),         // 18: hexr.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 19: hexr.v1.CreateTokenResponse
+	(*ListTokensRequest)(nil),          // 20: hexr.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),         // 21: hexr.v1.ListTokensResponse
+	(*Token)(nil),                      // 22: hexr.v1.Token
+	(*RevokeTokenRequest)(nil),         // 23: hexr.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),        // 24: hexr.v1.RevokeTokenResponse
+	(*GetSettingsRequest)(nil),         // 25: hexr.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),        // 26: hexr.v1.GetSettingsResponse
+	(*SetSettingRequest)(nil),          // 27: hexr.v1.SetSettingRequest
+	(*SetSettingResponse)(nil),         // 28: hexr.v1.SetSettingResponse
+	(*BlockRequest)(nil),               // 29: hexr.v1.BlockRequest
+	(*BlockResponse)(nil),              // 30: hexr.v1.BlockResponse
+	(*UnblockRequest)(nil),             // 31: hexr.v1.UnblockRequest
+	(*UnblockResponse)(nil),            // 32: hexr.v1.UnblockResponse
+	(*ListBlocksRequest)(nil),          // 33: hexr.v1.ListBlocksRequest
+	(*ListBlocksResponse)(nil),         // 34: hexr.v1.ListBlocksResponse
+	(*Revocation)(nil),                 // 35: hexr.v1.Revocation
+	(*IdentityRule)(nil),               // 36: hexr.v1.IdentityRule
+	(*AddIdentityRequest)(nil),         // 37: hexr.v1.AddIdentityRequest
+	(*AddIdentityResponse)(nil),        // 38: hexr.v1.AddIdentityResponse
+	(*RemoveIdentityRequest)(nil),      // 39: hexr.v1.RemoveIdentityRequest
+	(*RemoveIdentityResponse)(nil),     // 40: hexr.v1.RemoveIdentityResponse
+	(*ListIdentitiesRequest)(nil),      // 41: hexr.v1.ListIdentitiesRequest
+	(*ListIdentitiesResponse)(nil),     // 42: hexr.v1.ListIdentitiesResponse
+	(*RefusedIdentity)(nil),            // 43: hexr.v1.RefusedIdentity
+	(*TestIdentityRequest)(nil),        // 44: hexr.v1.TestIdentityRequest
+	(*TestIdentityResponse)(nil),       // 45: hexr.v1.TestIdentityResponse
+	(*KeysStatusRequest)(nil),          // 46: hexr.v1.KeysStatusRequest
+	(*KeysStatusResponse)(nil),         // 47: hexr.v1.KeysStatusResponse
+	(*Key)(nil),                        // 48: hexr.v1.Key
+	(*KeyUse)(nil),                     // 49: hexr.v1.KeyUse
+	(*RotateKeysRequest)(nil),          // 50: hexr.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),         // 51: hexr.v1.RotateKeysResponse
+	(*ActivateKeyRequest)(nil),         // 52: hexr.v1.ActivateKeyRequest
+	(*ActivateKeyResponse)(nil),        // 53: hexr.v1.ActivateKeyResponse
+	(*BackupRequest)(nil),              // 54: hexr.v1.BackupRequest
+	(*BackupResponse)(nil),             // 55: hexr.v1.BackupResponse
+	(*BackupStoredRequest)(nil),        // 56: hexr.v1.BackupStoredRequest
+	(*BackupStoredResponse)(nil),       // 57: hexr.v1.BackupStoredResponse
+	(*ReportBackupsRequest)(nil),       // 58: hexr.v1.ReportBackupsRequest
+	(*ReportBackupsResponse)(nil),      // 59: hexr.v1.ReportBackupsResponse
+	nil,                                // 60: hexr.v1.GetSettingsResponse.SettingsEntry
+	nil,                                // 61: hexr.v1.SetSettingResponse.SettingsEntry
+	(*timestamppb.Timestamp)(nil),      // 62: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 63: google.protobuf.Duration
 }
 var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	1,  // 0: hexr.v1.InitRequest.tokens:type_name -> hexr.v1.InitialToken
-	59, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
-	59, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
-	59, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
-	8,  // 4: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	7,  // 5: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
-	59, // 6: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 7: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	59, // 8: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	21, // 9: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	59, // 10: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	59, // 11: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	57, // 12: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	58, // 13: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	59, // 14: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
-	34, // 15: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
-	59, // 16: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
-	59, // 17: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	35, // 18: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	35, // 19: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	35, // 20: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	42, // 21: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	59, // 22: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	47, // 23: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	59, // 24: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	59, // 25: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	59, // 26: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	48, // 27: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	47, // 28: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	47, // 29: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	59, // 30: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	59, // 31: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 32: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 33: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 34: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	9,  // 35: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	11, // 36: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	13, // 37: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	15, // 38: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	17, // 39: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	19, // 40: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	22, // 41: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	24, // 42: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	26, // 43: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	28, // 44: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	30, // 45: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	32, // 46: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	36, // 47: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	38, // 48: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	40, // 49: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	43, // 50: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	45, // 51: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	49, // 52: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	51, // 53: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	53, // 54: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	55, // 55: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	2,  // 56: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 57: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 58: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	10, // 59: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	12, // 60: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	14, // 61: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	16, // 62: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	18, // 63: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	20, // 64: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	23, // 65: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	25, // 66: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	27, // 67: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	29, // 68: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	31, // 69: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	33, // 70: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	37, // 71: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	39, // 72: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	41, // 73: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	44, // 74: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	46, // 75: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	50, // 76: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	52, // 77: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	54, // 78: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	56, // 79: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	56, // [56:80] is the sub-list for method output_type
-	32, // [32:56] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	62, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
+	62, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
+	62, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
+	9,  // 4: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
+	8,  // 5: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
+	7,  // 6: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
+	62, // 7: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
+	63, // 8: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
+	62, // 9: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	63, // 10: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	62, // 11: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	22, // 12: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	62, // 13: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	62, // 14: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 15: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	61, // 16: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	62, // 17: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	35, // 18: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	62, // 19: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	62, // 20: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	36, // 21: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	36, // 22: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	36, // 23: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	43, // 24: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	62, // 25: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	48, // 26: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	62, // 27: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	62, // 28: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	62, // 29: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	49, // 30: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	48, // 31: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	48, // 32: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	62, // 33: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	62, // 34: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	63, // 35: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
+	0,  // 36: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 37: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 38: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	10, // 39: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	12, // 40: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	14, // 41: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	16, // 42: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	18, // 43: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	20, // 44: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	23, // 45: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	25, // 46: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	27, // 47: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	29, // 48: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	31, // 49: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	33, // 50: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	37, // 51: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	39, // 52: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	41, // 53: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	44, // 54: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	46, // 55: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	50, // 56: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	52, // 57: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	54, // 58: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	56, // 59: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	58, // 60: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
+	2,  // 61: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 62: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 63: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	11, // 64: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	13, // 65: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	15, // 66: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	17, // 67: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	19, // 68: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	21, // 69: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	24, // 70: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	26, // 71: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	28, // 72: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	30, // 73: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	32, // 74: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	34, // 75: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	38, // 76: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	40, // 77: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	42, // 78: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	45, // 79: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	47, // 80: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	51, // 81: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	53, // 82: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	55, // 83: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	57, // 84: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	59, // 85: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
+	61, // [61:86] is the sub-list for method output_type
+	36, // [36:61] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }
@@ -3637,7 +3833,7 @@ func file_api_hexr_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_cluster_proto_rawDesc), len(file_api_hexr_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   59,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -43,6 +43,7 @@ const (
 	Cluster_ActivateKey_FullMethodName        = "/hexr.v1.Cluster/ActivateKey"
 	Cluster_Backup_FullMethodName             = "/hexr.v1.Cluster/Backup"
 	Cluster_BackupStored_FullMethodName       = "/hexr.v1.Cluster/BackupStored"
+	Cluster_ReportBackups_FullMethodName      = "/hexr.v1.Cluster/ReportBackups"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -90,6 +91,8 @@ type ClusterClient interface {
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
 	// BackupStored tells the cluster that a backup has been stored completely.
 	BackupStored(ctx context.Context, in *BackupStoredRequest, opts ...grpc.CallOption) (*BackupStoredResponse, error)
+	// ReportBackups tells the cluster how a backup service is doing, for the warnings of `hexrd status`. Nodes keep reports in memory.
+	ReportBackups(ctx context.Context, in *ReportBackupsRequest, opts ...grpc.CallOption) (*ReportBackupsResponse, error)
 }
 
 type clusterClient struct {
@@ -349,6 +352,16 @@ func (c *clusterClient) BackupStored(ctx context.Context, in *BackupStoredReques
 	return out, nil
 }
 
+func (c *clusterClient) ReportBackups(ctx context.Context, in *ReportBackupsRequest, opts ...grpc.CallOption) (*ReportBackupsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportBackupsResponse)
+	err := c.cc.Invoke(ctx, Cluster_ReportBackups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -394,6 +407,8 @@ type ClusterServer interface {
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
 	// BackupStored tells the cluster that a backup has been stored completely.
 	BackupStored(context.Context, *BackupStoredRequest) (*BackupStoredResponse, error)
+	// ReportBackups tells the cluster how a backup service is doing, for the warnings of `hexrd status`. Nodes keep reports in memory.
+	ReportBackups(context.Context, *ReportBackupsRequest) (*ReportBackupsResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -475,6 +490,9 @@ func (UnimplementedClusterServer) Backup(*BackupRequest, grpc.ServerStreamingSer
 }
 func (UnimplementedClusterServer) BackupStored(context.Context, *BackupStoredRequest) (*BackupStoredResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BackupStored not implemented")
+}
+func (UnimplementedClusterServer) ReportBackups(context.Context, *ReportBackupsRequest) (*ReportBackupsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportBackups not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -922,6 +940,24 @@ func _Cluster_BackupStored_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_ReportBackups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportBackupsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).ReportBackups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_ReportBackups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).ReportBackups(ctx, req.(*ReportBackupsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1020,6 +1056,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "BackupStored",
 			Handler:    _Cluster_BackupStored_Handler,
+		},
+		{
+			MethodName: "ReportBackups",
+			Handler:    _Cluster_ReportBackups_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

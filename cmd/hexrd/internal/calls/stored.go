@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
@@ -60,7 +60,8 @@ func ListOwn(ctx context.Context, c *client.Client, log *notice.Log) (all map[st
 	}
 	infos, err := List(ctx, c, "")
 	if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
-		return nil, nil, exit.Usagef("only an agent can run a program: check your identity with `hexrd whoami`")
+		who, err := WhoAmI(ctx, c)
+		return nil, nil, cmp.Or(err, NotAgent(who))
 	}
 	if err != nil {
 		return nil, nil, err

@@ -130,7 +130,7 @@ func (s *Server) cluster(ctx context.Context) *clusterView {
 		issuers, _ = v.client.OIDCIssuers(ctx) // the rest is still worth showing
 	}
 	if view.Up > 0 {
-		view.Problems = health.Problems(view.Best.StatusResponse, members, issuers)
+		view.Problems = health.Problems(view.Best.StatusResponse, members, health.Details{Issuers: issuers, Dev: view.Dev})
 	}
 	return view
 }

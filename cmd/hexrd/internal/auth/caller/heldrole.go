@@ -16,7 +16,6 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
@@ -40,7 +39,7 @@ func (h *heldRole) identify(ctx context.Context) error {
 		return err
 	}
 	if h.takenFor = who.GetTakenFor(); who.GetClass() != string(Agent) {
-		return exit.Usagef("only an agent can run a program, and this is %s", h.takenFor)
+		return calls.NotAgent(who)
 	}
 	svid, _, err := h.client.SVID()
 	if err != nil {

@@ -15,7 +15,8 @@ const (
 	firstPause = 5 * time.Second // after a failure; it doubles
 	maxPause   = 10 * time.Minute
 	// hangTimeout ends a backup that would never end by itself.
-	hangTimeout = 6 * time.Hour
+	hangTimeout   = 6 * time.Hour
+	reportTimeout = 5 * time.Second
 )
 
 // Schedule backs a cluster up again and again.
@@ -33,6 +34,7 @@ func (s Schedule) Run(ctx context.Context) {
 	retry := firstPause
 	for {
 		next, err := s.backUp(ctx)
+		s.report(ctx, err != nil)
 		pause := min(time.Until(next), s.Every)
 		switch {
 		case ctx.Err() != nil:
@@ -47,6 +49,15 @@ func (s Schedule) Run(ctx context.Context) {
 		if !sleep.For(ctx, pause) {
 			return
 		}
+	}
+}
+
+// report is for `hexrd status`. If it fails, as it does with older nodes, the age of the newest backup still causes a warning.
+func (s Schedule) report(ctx context.Context, failing bool) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	if c, err := client.Dial(ctx, s.Cluster); err == nil {
+		_ = errors.Join(c.ReportBackups(ctx, s.Every, failing), c.Close())
 	}
 }
 

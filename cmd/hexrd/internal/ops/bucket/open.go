@@ -25,14 +25,12 @@ import (
 // s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME. The name is empty if the place is a folder itself: one that ends
 // in a slash, a whole bucket, or a local directory.
 func Open(ctx context.Context, place string) (f *Folder, name string, err error) {
-	scheme, rest, isURL := strings.Cut(place, ":")
-	switch {
-	case !isURL || strings.Contains(scheme, "/"):
-		return openLocal(place)
+	scheme, rest, _ := strings.Cut(place, ":")
+	switch file, local := LocalPath(place); {
 	case scheme == "file" && strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, "///"):
 		return nil, "", errors.New("a file URL cannot have a host: use file:/PATH")
-	case scheme == "file":
-		return openLocal(rest)
+	case local:
+		return openLocal(file)
 	case !slices.Contains([]string{"s3", "gs", "azblob"}, scheme):
 		return nil, "", fmt.Errorf("%s: unknown kind of location; use a path, or a file:, s3:, gs: or azblob: URL", scheme)
 	}
@@ -46,6 +44,15 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 		return nil, "", fmt.Errorf("open %s://%s: %w", scheme, u.Host, err)
 	}
 	return f, name, nil
+}
+
+// LocalPath returns the path of a place that is on this machine.
+func LocalPath(place string) (file string, local bool) {
+	scheme, rest, isURL := strings.Cut(place, ":")
+	if !isURL || strings.Contains(scheme, "/") {
+		return place, true
+	}
+	return rest, scheme == "file"
 }
 
 // OpenFolder is Open for a place that must be a folder.

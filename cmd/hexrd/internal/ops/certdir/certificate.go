@@ -111,11 +111,7 @@ func (ca *CA) files(r Request, batch []Request) (map[string][]byte, error) {
 	}
 	subject := &x509.Certificate{PublicKey: key.Public(), URIs: []*url.URL{r.id.URL()}}
 	for _, host := range r.hosts {
-		if ip := net.ParseIP(host); ip != nil {
-			subject.IPAddresses = append(subject.IPAddresses, ip)
-		} else {
-			subject.DNSNames = append(subject.DNSNames, host)
-		}
+		addHost(subject, host)
 	}
 	files := map[string][]byte{BundleFile: ca.bundle, KeyFile: keyPEM}
 	if files[CertFile], err = ca.sign(subject, r.TTL); err != nil {
@@ -129,6 +125,14 @@ func (ca *CA) files(r Request, batch []Request) (map[string][]byte, error) {
 		files[configFile], err = ca.config(r, batch)
 	}
 	return files, err
+}
+
+func addHost(subject *x509.Certificate, host string) {
+	if ip := net.ParseIP(host); ip != nil {
+		subject.IPAddresses = append(subject.IPAddresses, ip)
+	} else {
+		subject.DNSNames = append(subject.DNSNames, host)
+	}
 }
 
 // write replaces the certificate before the key. If it is interrupted, no later renewal signs the old key.

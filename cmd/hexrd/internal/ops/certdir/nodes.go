@@ -131,20 +131,28 @@ func (ca *CA) config(r Request, batch []Request) ([]byte, error) {
 // Addresses returns what the nodes in a directory advertise.
 func Addresses(dir string) (addresses []string, err error) {
 	for _, name := range holding(dir, configFile) {
-		file := filepath.Join(dir, name, configFile)
-		data, err := textfile.ReadRegular(file)
+		address, err := advertised(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}
-		var c struct{ Advertise string }
-		if err := yaml.Unmarshal(data, &c); err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		if c.Advertise != "" {
-			addresses = append(addresses, c.Advertise)
+		if address != "" {
+			addresses = append(addresses, address)
 		}
 	}
 	return addresses, nil
+}
+
+func advertised(nodeDir string) (string, error) {
+	file := filepath.Join(nodeDir, configFile)
+	data, err := textfile.ReadRegular(file)
+	if err != nil {
+		return "", err
+	}
+	var c struct{ Advertise string }
+	if err := yaml.Unmarshal(data, &c); err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
+	}
+	return c.Advertise, nil
 }
 
 // JoinTokens returns the hashes of the join tokens in a directory.

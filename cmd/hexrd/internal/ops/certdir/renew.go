@@ -18,11 +18,16 @@ type Renewal struct {
 	TTL        time.Duration // zero: each certificate keeps its lifetime
 	NewKey     bool          // otherwise no secret has to be copied again
 	DropOldCAs bool          // from the bundle
+	Advertise  string        // a node's new HOST[:PORT]
 }
 
 // Renew replaces the named certificates, or all if there are no names.
 func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 	certs, err := List(ca.dir, names...)
+	if err != nil {
+		return nil, err
+	}
+	moved, err := planMove(certs, r.Advertise)
 	if err != nil {
 		return nil, err
 	}
@@ -40,6 +45,7 @@ func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 	}
 	for i, c := range certs {
 		files, subject := map[string][]byte{BundleFile: bundle}, *c.leaf
+		moved.rename(&subject)
 		if r.NewKey {
 			key, keyPEM, err := certpem.NewKey()
 			if err != nil {
@@ -53,6 +59,9 @@ func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 		if certs[i], err = write(c.Dir, files); err != nil {
 			return nil, err
 		}
+	}
+	if err := moved.record(); err != nil {
+		return nil, err
 	}
 	if r.DropOldCAs { // last, so that an interrupted renewal can be repeated
 		ca.bundle, err = bundle, durable.WriteFile(filepath.Join(ca.dir, BundleFile), bundle)

@@ -3,7 +3,6 @@ package health
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -42,8 +41,14 @@ func (v Verdict) TooFewVoters() bool { return v.Voters > 0 && v.Answering < v.Ma
 // that it is alone, so having one is enough only if the voters are unknown.
 func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() }
 
+// Details are what a caller knows besides the status and the members.
+type Details struct {
+	Issuers []*hexrv1.OIDCIssuer
+	Dev     bool // this is the dev cluster, which has no scheduled backups
+}
+
 // Problems returns what an operator has to look at, the worst first.
-func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers []*hexrv1.OIDCIssuer) []string {
+func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details) []string {
 	var found []string
 	quorum := Of(s, m).HasQuorum()
 	switch {
@@ -73,23 +78,14 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers []*he
 			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
 		}
 	}
-	for _, c := range m.GetExpiringCertificates() {
-		if !strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) { // the node's own warning covers that one
-			found = append(found, certificateProblem(c))
-		}
+	found = append(found, certificateProblems(s, m)...)
+	if quorum && m != nil && !more.Dev { // without a quorum this node may have missed backups, and without m their schedule is unknown
+		found = append(found, backupProblems(s, m.GetBackupReports())...)
 	}
 	if n := s.GetRotationsOverdue(); n > 0 {
 		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
 	}
-	return append(found, issuerProblems(issuers)...)
-}
-
-func certificateProblem(c *hexrv1.ExpiringCertificate) string {
-	verb := " expires at "
-	if time.Now().After(c.GetExpiresAt().AsTime()) {
-		verb = " expired at "
-	}
-	return "the certificate of " + c.GetSpiffeId() + verb + c.GetExpiresAt().AsTime().Local().Format(time.DateTime) + ": see `hexrd cert renew --help`"
+	return append(found, issuerProblems(more.Issuers)...)
 }
 
 // keySyncSilence is longer than the hour after which a running key sync confirms unchanged keys.

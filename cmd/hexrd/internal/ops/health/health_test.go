@@ -1,10 +1,12 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -28,7 +30,45 @@ func TestStatusNamesIssuersWhoseLoginsWillFail(t *testing.T) {
 func TestStatusNamesExpiredCertificates(t *testing.T) {
 	t.Parallel()
 	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: "ID", ExpiresAt: ago(time.Hour)}}}
-	if out := strings.Join(Problems(&hexrv1.StatusResponse{Node: "n1"}, m, nil), "\n"); !strings.Contains(out, "the certificate of ID expired at") {
+	if out := strings.Join(Problems(&hexrv1.StatusResponse{Node: "n1"}, m, Details{}), "\n"); !strings.Contains(out, "the certificate of ID expired at") {
 		t.Error(out)
+	}
+}
+
+func TestBackupsAreJudgedByTheirSchedule(t *testing.T) {
+	t.Parallel()
+	const hour, day = time.Hour, 24 * time.Hour
+	report := func(age, every time.Duration, failing bool) []*hexrv1.BackupReport {
+		return []*hexrv1.BackupReport{{Time: ago(age), Every: durationpb.New(every), Failing: failing}}
+	}
+	for name, c := range map[string]struct {
+		last    *timestamppb.Timestamp
+		reports []*hexrv1.BackupReport
+		want    string
+	}{
+		"a new cluster":               {nil, nil, ""},
+		"a service that never worked": {nil, report(0, hour, true), "are failing"},
+		"a manual backup beside it":   {ago(0), report(0, hour, true), "are failing"},
+		"a stopped service":           {ago(3 * hour), report(3*hour, hour, false), "3h0m0s old"},
+		"a weekly service":            {ago(6 * day), report(6*day, 7*day, false), ""},
+		"cron replaced the service":   {ago(day), report(9*day, hour, true), ""},
+		"cron has stopped":            {ago(2 * day), nil, "48h0m0s old"},
+	} {
+		s, m := &hexrv1.StatusResponse{Leader: "n1", LastBackup: c.last}, &hexrv1.MembersResponse{BackupReports: c.reports}
+		if got := strings.Join(Problems(s, m, Details{}), "\n"); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: want %q, got %q", name, c.want, got)
+		}
+		if got := Problems(s, m, Details{Dev: true}); got != nil {
+			t.Errorf("%s, in the dev cluster: %q", name, got)
+		}
+	}
+}
+
+func TestManyAgentsDoNotFillTheScreen(t *testing.T) {
+	t.Parallel()
+	agents := slices.Repeat([]*hexrv1.ExpiringCertificate{{SpiffeId: "spiffe://td/agent/acme/bot/main"}}, maxAgents+7)
+	got := certificateProblems(nil, &hexrv1.MembersResponse{ExpiringCertificates: append(agents, &hexrv1.ExpiringCertificate{SpiffeId: "spiffe://td/hexr/node/n2"})})
+	if len(got) != maxAgents+2 || !strings.Contains(got[maxAgents], "node/n2") || !strings.HasPrefix(got[maxAgents+1], "7 more") {
+		t.Error(got)
 	}
 }

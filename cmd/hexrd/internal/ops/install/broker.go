@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
@@ -18,4 +19,16 @@ func (p *plan) renewsBroker(dir string) bool {
 		}
 	}
 	return strings.HasPrefix(certdir.ClassOf(p.src.id), "broker") && changes(certdir.CertFile) && len(p.Command)+len(p.Addrs) == 0
+}
+
+// withOwnSocket adds --listen to the command of a further broker, which can't write to the directory of the default socket.
+func (p *plan) withOwnSocket(name string, command []string) []string {
+	unit := p.unitOf(name)
+	chosen, _ := p.variable(unit, "HEXRD_LISTEN")
+	if kindOf(command) != "broker" || chosen != "" || flagValue(command, "--listen") != "" || slices.Contains(unit["RuntimeDirectory"], "hexrd-broker") {
+		return command
+	}
+	socket := "/run/hexrd-" + name + "/broker.sock"
+	p.say("note: this broker's agents need " + environ.BrokerEnv + "=" + socket)
+	return append(command, "--listen", socket)
 }

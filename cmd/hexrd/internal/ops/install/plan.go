@@ -4,11 +4,12 @@
 //	a node     hexrd        /etc/hexrd         hexrd.service
 //	a service  hexrd-NAME   /etc/hexrd-NAME    hexrd@NAME.service
 //
-// It writes nothing under /var. It never replaces the program, a unit file or a node's config file.
+// It leaves nothing under /var. It never replaces the program, a unit file or a node's config file.
 package install
 
 import (
 	"cmp"
+	"context"
 	"embed"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ func Plan(c Config) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{Config: c, src: src}
+	p := &plan{Config: c, src: src, written: map[string][]byte{}}
 	switch class, _, _ := strings.Cut(certdir.ClassOf(src.id), "/"); class {
 	case "node":
 		err = p.node()
@@ -68,8 +69,9 @@ func Plan(c Config) ([]Step, error) {
 
 type plan struct {
 	Config
-	src   source
-	steps []Step
+	src     source
+	steps   []Step
+	written map[string][]byte // by those steps
 }
 
 func (p *plan) node() error {
@@ -92,13 +94,14 @@ func (p *plan) node() error {
 		return err
 	}
 	p.launch("start", "hexrd.service") // a running node reloads its files, so a renewal never costs a quorum
+	p.checkNodeCertificate()
 	return nil
 }
 
 // base adds what nodes and services share: the program, the user, its files and the unit file.
 func (p *plan) base(owner, unitFile string) error {
 	dir := path.Join("/etc", owner)
-	if err := p.src.checkAgainst(p.at(dir), p.Replace); err != nil {
+	if err := cmp.Or(p.checkVacant(owner), p.src.checkAgainst(p.at(dir), p.Replace)); err != nil {
 		return err
 	}
 	if !p.exists(program) {
@@ -127,7 +130,13 @@ func (p *plan) base(owner, unitFile string) error {
 func (p *plan) put(f file) {
 	if !p.has(f.name, f.data) {
 		p.steps = append(p.steps, Step{"write " + f.name, f.write})
+		p.written[f.name] = f.data
 	}
+}
+
+// say adds a step that only shows its text.
+func (p *plan) say(text string) {
+	p.steps = append(p.steps, Step{text, func(context.Context) error { return nil }})
 }
 
 // has reports whether an installed file has this text.

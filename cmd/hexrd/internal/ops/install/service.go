@@ -7,10 +7,10 @@ import (
 	"net"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -50,6 +50,10 @@ func (p *plan) service() error {
 	}
 	set("identity", identityDropIn)
 	if len(p.Command) > 0 {
+		if err := p.checkOutputs(name); err != nil {
+			return err
+		}
+		command = p.withOwnSocket(name, command)
 		set("command", "ExecStart=\nExecStart="+commandLine(command))
 		if private := path.Join(unitDir, unit+".d", "proxy.env"); login != "" || p.exists(private) {
 			p.put(file{private, []byte(login), "root", 0o600})
@@ -70,18 +74,27 @@ func (p *plan) service() error {
 		verb = "start"
 	}
 	p.launch(verb, unit)
+	p.checkServiceCertificate(name)
 	return nil
 }
 
 var errNoCommand = errors.New("give the service's command after --: backup run, broker, oidc sync, audit archive, audit ship or audit witness, each with its flags")
 
-func (p *plan) serviceName() (string, error) {
-	var byCommand string
+// A user's name has at most 31 characters.
+var validName = lazyregexp.New(`^[a-z][a-z0-9-]{0,24}$`)
+
+// kindOf returns the default name of a command's service, or "".
+func kindOf(command []string) string {
 	for prefix, name := range services {
-		if strings.HasPrefix(strings.Join(p.Command, " ")+" ", prefix+" ") {
-			byCommand = name
+		if strings.HasPrefix(strings.Join(command, " ")+" ", prefix+" ") {
+			return name
 		}
 	}
+	return ""
+}
+
+func (p *plan) serviceName() (string, error) {
+	byCommand := kindOf(p.Command)
 	name := cmp.Or(p.Name, byCommand)
 	switch installed := p.servicesWithIdentity(); {
 	case byCommand == "" && len(p.Command) > 0, name == "" && len(installed) == 0:
@@ -90,7 +103,7 @@ func (p *plan) serviceName() (string, error) {
 		return "", fmt.Errorf("the services %s share this identity: install it for each, with --name", strings.Join(installed, " and "))
 	case name == "":
 		return installed[0], nil
-	case !regexp.MustCompile(`^[a-z][a-z0-9-]{0,24}$`).MatchString(name): // a user's name has at most 31
+	case !validName.MatchString(name):
 		return "", errors.New("--name takes up to 25 characters of a-z, 0-9 and -, and starts with a letter")
 	}
 	return name, nil

@@ -53,11 +53,8 @@ func (s source) checkAgainst(installed string, replace bool) error {
 	if info, _ := os.Stat(installed); len(s.unread) > 0 && !os.SameFile(info, s.info) { // in place, such files just stay
 		return s.unread[slices.Sorted(maps.Keys(s.unread))[0]]
 	}
-	switch old, err := idIn(installed); {
-	case errors.Is(err, fs.ErrPermission):
+	if _, err := idIn(installed); errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w: run this as root", err)
-	case err == nil && old != s.id:
-		return fmt.Errorf("%s belongs to %s, not to %s: if you mean to replace it, delete its %s first", installed, old, s.id, certdir.CertFile)
 	}
 	content := func(name string) []byte {
 		data, given := s.files[name]

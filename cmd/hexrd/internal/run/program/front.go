@@ -10,7 +10,6 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
@@ -84,7 +83,7 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 	case err != nil, len(a.roles.brokered()) == 0 && !o.Proxy:
 		return Front{Env: f.Env}, err
 	case o.Broker == "" && !a.inDev():
-		return Front{Env: f.Env}, a.withoutBroker(o.Proxy)
+		return Front{Env: f.Env}, a.withoutBroker(ctx, o.Proxy)
 	case o.Confined:
 		f.disinherit(gitConfigEnv) // the shell's may hold credentials
 	}
@@ -93,21 +92,6 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 		return Front{}, err
 	}
 	return Front{f.Env, f.listEndpoints()}, nil
-}
-
-// withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
-// whole tenant must not stop the programs that never use it.
-func (a *Access) withoutBroker(proxy bool) error {
-	remedy := "set " + environ.BrokerEnv + " to the socket of `hexrd broker`"
-	if proxy || slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
-		return exit.Usagef("--proxy, and --env with a brokered key, need a broker: %s", remedy)
-	}
-	keys := a.roles.brokered()
-	// A cloud role is of use without a broker too, since hexr_llm exchanges its tokens itself.
-	if i := slices.IndexFunc(keys, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
-		a.Say("the program can't use brokered keys such as %s: %s", keys[i].GetPath(), remedy)
-	}
-	return nil
 }
 
 // brokerSocket is the one that is named, or that of the agent's tenant in the dev cluster.

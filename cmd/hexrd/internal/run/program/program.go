@@ -58,6 +58,7 @@ func Open(ctx context.Context, cfg Config) (_ *Access, err error) {
 	if a.files, err = ParseFiles(cfg.Files); err != nil {
 		return nil, err
 	}
+	cfg.Caller.WarnOfExpiry(cfg.Log, cfg.Roles...)
 	if a.Agent, err = cfg.Caller.Share(ctx, cfg.Log, cfg.Roles...); err != nil {
 		return nil, err
 	}

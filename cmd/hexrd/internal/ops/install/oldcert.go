@@ -1,0 +1,34 @@
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+)
+
+// checkServiceCertificate warns if a service's command or variables name another certificate than the one that is being installed.
+func (p *plan) checkServiceCertificate(name string) {
+	unit, dir := p.unitOf(name), "/etc/hexrd-"+name
+	if cert := flagValue(unit["ExecStart"], "--cert"); cert != "" {
+		p.warnOfCertificate(dir, cert, "install "+dir+" again, with a command that has no --cert and --key")
+	} else if cert, file := p.variable(unit, client.CertFileEnv); cert != "" {
+		p.warnOfCertificate(dir, cert, fmt.Sprintf("remove %s and %s from %s, and install %s again", client.CertFileEnv, client.KeyFileEnv, cmp.Or(file, "your drop-in"), dir))
+	}
+}
+
+func (p *plan) checkNodeCertificate() {
+	file := path.Join(nodeDir, configFile)
+	if cert := parseNodeConfig([]byte(p.textOf(file))).Cert; cert != "" {
+		p.warnOfCertificate(nodeDir, cert, "in "+file+", set cert and key to the files in "+nodeDir+", and restart the node")
+	}
+}
+
+// warnOfCertificate only warns, because other software may keep that file current.
+func (p *plan) warnOfCertificate(dir, used, remedy string) {
+	if installed := path.Join(dir, certdir.CertFile); p.resolve(dir, used) != p.resolve(dir, installed) {
+		p.say(fmt.Sprintf("warning: the unit uses the certificate %q instead of %s, so renewals don't reach it: %s", used, installed, remedy))
+	}
+}
