@@ -14,7 +14,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/hexrdev/hexrd/broker/internal/spare"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/egress"
 )
@@ -50,29 +49,6 @@ func (u Upstream) transport() *http.Transport {
 
 		MaxResponseHeaderBytes: 256 << 10,
 	}
-}
-
-// withSpares is transport with connections that are opened beforehand, while the pool runs.
-func (u Upstream) withSpares() (*http.Transport, *spare.Pool) {
-	t := u.transport()
-	pool := spare.New(func(ctx context.Context, addr string) (net.Conn, error) {
-		raw, err := u.dial(ctx, "tcp", addr)
-		if err != nil {
-			return nil, err
-		}
-		config := t.TLSClientConfig.Clone()
-		config.ServerName, _, _ = net.SplitHostPort(addr) // without a name, the handshake fails
-		conn := tls.Client(raw, config)
-		ctx, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
-		defer cancel()
-		if err := conn.HandshakeContext(ctx); err != nil {
-			_ = raw.Close()
-			return nil, err
-		}
-		return conn, nil
-	})
-	t.DialTLSContext = pool.Dial
-	return t, pool
 }
 
 // anywhere is for traffic without a secret, which may go wherever the program itself could connect.

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +25,7 @@ type network struct {
 	patience       time.Duration // how long a service waits for a request
 	farewell       string        // what it sends then
 	workers        chan struct{} // if set, each connection occupies a place in it
+	limit          int64         // if set, further connections are refused
 	open, requests atomic.Int64
 }
 
@@ -42,6 +46,9 @@ func simulate(t *testing.T, n *network, test func(*testing.T)) {
 }
 
 func (n *network) connect(ctx context.Context, _ string) (net.Conn, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	if n.workers != nil {
 		select {
 		case n.workers <- struct{}{}:
@@ -50,8 +57,11 @@ func (n *network) connect(ctx context.Context, _ string) (net.Conn, error) {
 		}
 	}
 	time.Sleep(handshakes)
+	if open := n.open.Add(1); n.limit > 0 && open > n.limit {
+		n.open.Add(-1)
+		return nil, syscall.ECONNRESET
+	}
 	ours, theirs := net.Pipe()
-	n.open.Add(1)
 	go func() {
 		defer n.open.Add(-1)
 		defer theirs.Close()
@@ -85,6 +95,27 @@ func (n *network) call(t *testing.T, addr string) time.Duration {
 		t.Errorf("response %q, %v", got, err)
 	}
 	return time.Since(began)
+}
+
+// load has each caller make its calls without a pause, and returns the slowest call's time.
+func (n *network) load(t *testing.T, addr string, callers, calls int) time.Duration {
+	slowest := make([]time.Duration, callers)
+	var running sync.WaitGroup
+	for i := range callers {
+		running.Go(func() {
+			for range calls {
+				slowest[i] = max(slowest[i], n.call(t, addr))
+			}
+		})
+	}
+	running.Wait()
+	return slices.Max(slowest)
+}
+
+// settled returns the number of connections once all handshakes are done.
+func (n *network) settled() int64 {
+	time.Sleep(2 * handshakes)
+	return n.open.Load()
 }
 
 func TestACallerWaitsForNoHandshake(t *testing.T) {
@@ -143,6 +174,96 @@ func TestSparesAreBounded(t *testing.T) {
 		time.Sleep(time.Second)
 		if n.open.Load() != total {
 			t.Errorf("%d spares", n.open.Load())
+		}
+	})
+}
+
+func TestBusyServicesLeaveSparesForOthers(t *testing.T) {
+	n := &network{patience: time.Minute}
+	simulate(t, n, func(t *testing.T) {
+		for i, want := range []int64{perService, total / 2, total/2 + few} {
+			if n.load(t, fmt.Sprint(i), 200, 1); n.settled() != want {
+				t.Errorf("%d services have %d spares, not %d", i+1, n.open.Load(), want)
+			}
+		}
+	})
+}
+
+func TestSparesFollowDemand(t *testing.T) {
+	n := &network{patience: 5 * time.Second}
+	simulate(t, n, func(t *testing.T) {
+		n.load(t, "a", 16, 1)
+		for range 5 {
+			time.Sleep(3 * time.Second)
+			if took := n.load(t, "a", 16, 1); took != roundTrip || n.settled() != 16 {
+				t.Errorf("a burst took %s, and left %d spares", took, n.open.Load())
+			}
+		}
+		n.load(t, "a", 16, 5)
+		if took := n.load(t, "a", 16, 150); took != roundTrip {
+			t.Errorf("under a steady load, a call took %s", took)
+		}
+		if n.load(t, "a", 1, 200); n.settled() > few+1 {
+			t.Errorf("one caller keeps %d spares", n.open.Load())
+		}
+		n.load(t, "a", 16, 5)
+		if time.Sleep(maxAge); n.settled() != 1 {
+			t.Errorf("%d spares between requests", n.open.Load())
+		}
+	})
+}
+
+func TestSparesFreeAServersWorkers(t *testing.T) {
+	for _, workers := range []int{1, 4, 16, 20} {
+		n := &network{patience: time.Minute}
+		simulate(t, n, func(t *testing.T) {
+			n.workers = make(chan struct{}, workers)
+			if took := n.load(t, "a", min(workers, 16), 20); took > maxHandshake+2*(handshakes+roundTrip) {
+				t.Errorf("with %d workers, a call took %s", workers, took)
+			}
+			if time.Sleep(maxHandshake); n.settled() == int64(workers) {
+				t.Errorf("spares occupy all %d workers", workers)
+			}
+		})
+	}
+}
+
+func TestSparesFailNoRequestAtAConnectionLimit(t *testing.T) {
+	for limit := int64(16); limit < 40; limit++ {
+		n := &network{patience: time.Minute, limit: limit}
+		simulate(t, n, func(t *testing.T) {
+			if n.load(t, "a", 16, 20); n.requests.Load() != 16*20 {
+				t.Errorf("with a limit of %d, the service got %d requests", limit, n.requests.Load())
+			}
+		})
+	}
+}
+
+func TestSparesReturnInStepsAfterAShortage(t *testing.T) {
+	n := &network{patience: time.Minute}
+	simulate(t, n, func(t *testing.T) {
+		n.load(t, "a", 16, 1)
+		n.Yield("a")
+		for _, step := range []struct {
+			pause time.Duration
+			want  int64
+		}{{0, 0}, {pausedFor, few}, {cappedFor, 16}} {
+			time.Sleep(step.pause)
+			if n.load(t, "a", 16, 1); n.settled() != step.want {
+				t.Errorf("%d spares after %s", n.open.Load(), step.pause)
+			}
+		}
+	})
+}
+
+func TestACancelledRequestIsNoShortage(t *testing.T) {
+	n := &network{patience: time.Minute}
+	simulate(t, n, func(t *testing.T) {
+		n.call(t, "a")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := n.Dial(ctx, "tcp", "a"); err == nil || n.settled() != few-1 {
+			t.Errorf("%d spares after the error %v", n.open.Load(), err)
 		}
 	})
 }
