@@ -286,7 +286,7 @@ bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-broker
-bench-broker: $(TOOLS)/releases/3aa9799e/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.2.0, into docs/performance.md
+bench-broker: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.3.0, into docs/performance.md
 	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
 
 .PHONY: bench-start

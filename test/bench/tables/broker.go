@@ -21,6 +21,7 @@ import (
 
 const (
 	nearHost, farHost = "near.example", "far.example"
+	http1Host         = "http1.example"
 	roundTrip         = 40 * time.Millisecond
 	serviceKey        = "sk-bench-0123456789abcdefghijklmnopqrstuvwxyz"
 )
@@ -44,9 +45,9 @@ func newBrokerCommand() *cobra.Command {
 				"%s, a %d-node dev cluster. Results are medians of %d rounds of %s.", machineName(), nodes, o.rounds, o.duration)})
 		},
 	}
-	o.add(cmd, 2*time.Second)
+	o.add(cmd, 1500*time.Millisecond)
 	o.addRounds(cmd)
-	cmd.Flags().StringVar(&released, "released", "bin/releases/3aa9799e/hexrd", "hexrd 0.2.0")
+	cmd.Flags().StringVar(&released, "released", "bin/releases/4249669b/hexrd", "hexrd 0.3.0")
 	cmd.Flags().IntVar(&nodes, "nodes", 1, "of each dev cluster")
 	return cmd
 }
@@ -57,30 +58,53 @@ type route struct {
 	key       string // or its placeholder
 }
 
-func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes int) (err error) {
-	service, err := dev.ServeHTTPS(http.HandlerFunc(answerKey), nearHost, farHost)
-	if err != nil {
-		return err
+// direct is the route of a program that has the key.
+func (s site) direct() route {
+	via := route{keptConnections(s.ca), serviceKey}
+	via.transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", s.address)
 	}
-	defer func() { err = errors.Join(err, service.Close()) }()
+	return via
+}
+
+// serveSite starts a service that is a round trip away.
+func serveSite(ctx context.Context, serve func(http.Handler, ...string) (*dev.Service, error), host string, roundTrip time.Duration) (_ site, end func(), _ error) {
+	service, err := serve(http.HandlerFunc(answerKey), host)
+	if err != nil {
+		return site{}, nil, err
+	}
 	relay, endRelay, err := bench.ServeDistant(ctx, service.Address, roundTrip)
 	if err != nil {
+		return site{}, nil, errors.Join(err, service.Close())
+	}
+	return site{host, relay, service.Certificate}, func() { endRelay(); _ = service.Close() }, nil
+}
+
+func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes int) (err error) {
+	near, endNear, err := serveSite(ctx, dev.ServeHTTPS, nearHost, 0)
+	if err != nil {
 		return err
 	}
-	defer endRelay()
-	direct := route{keptConnections(service.Certificate), serviceKey}
-	direct.transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "tcp", relay)
+	defer endNear()
+	far, endFar, err := serveSite(ctx, dev.ServeHTTPS, farHost, roundTrip)
+	if err != nil {
+		return err
 	}
+	defer endFar()
+	http1, endHTTP1, err := serveSite(ctx, dev.ServeHTTP1, http1Host, roundTrip)
+	if err != nil {
+		return err
+	}
+	defer endHTTP1()
 	current, old := &laptop{hexrd: hexrd}, &laptop{hexrd: released}
 	defer func() { err = errors.Join(err, current.close(ctx), old.close(ctx)) }()
-	if err := errors.Join(current.start(ctx, nodes, service, relay), old.start(ctx, nodes, service, relay)); err != nil {
+	if err := errors.Join(current.start(ctx, nodes, near, far, http1), old.start(ctx, nodes, near, far, http1)); err != nil {
 		return err
 	}
-	var steps []step
+	steps := []step{r.call("http1", current.route, http1Host, 16), r.call("direct http1", http1.direct(), http1Host, 16)}
 	for _, callers := range []int{1, 16} {
 		steps = append(steps,
-			r.call("direct", direct, farHost, callers), r.call("far", current.route, farHost, callers),
+			r.call("direct", far.direct(), farHost, callers), r.call("far", current.route, farHost, callers),
 			r.call("released", old.route, nearHost, callers), r.call("near", current.route, nearHost, callers))
 	}
 	for range r.rounds {
@@ -98,8 +122,9 @@ func (r *run) brokerRows() []row {
 	return []row{
 		r.micros("p50 at 40 ms, 1 caller", "far 1 p50").against("direct", r.ratios("far 1 p50", "direct 1 p50")...).atMost(1.06),
 		r.micros("p50 at 40 ms, 16 callers", "far 16 p50").against("direct", r.ratios("far 16 p50", "direct 16 p50")...).atMost(1.1),
-		r.rate("no delay, 1 caller", "near 1").against("0.2.0", r.ratios("near 1", "released 1")...),
-		r.rate("no delay, 16 callers", "near 16").against("0.2.0", r.ratios("near 16", "released 16")...).atLeast(2.5),
+		r.micros("p50 at 40 ms, 16 callers, HTTP/1.1 service", "http1 16 p50").against("direct", r.ratios("http1 16 p50", "direct http1 16 p50")...).atMost(1.25),
+		r.rate("no delay, 1 caller", "near 1").against("0.3.0", r.ratios("near 1", "released 1")...).atLeast(1.25),
+		r.rate("no delay, 16 callers", "near 16").against("0.3.0", r.ratios("near 16", "released 16")...).atLeast(1.25),
 		row{Name: "client errors", Value: float64(r.errors)}.atMost(0),
 	}
 }

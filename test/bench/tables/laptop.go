@@ -13,8 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // laptop is a dev cluster, its broker, and a program under `hexrd run --proxy` that lends its route to the benchmark. It uses only
@@ -29,17 +27,31 @@ type laptop struct {
 	input   io.Closer // of the program, which exits when it closes
 }
 
-func (l *laptop) start(ctx context.Context, nodes int, service *dev.Service, relay string) (err error) {
+// site is a host that the laptop's key may go to.
+type site struct {
+	host, address string
+	ca            []byte // PEM
+}
+
+func (l *laptop) start(ctx context.Context, nodes int, sites ...site) (err error) {
 	if l.home, err = os.MkdirTemp("", "hexrd-bench-"); err != nil {
 		return err
 	}
+	var cas []byte
+	var connectTo []string
+	put := []string{"put", "key", "--tenant", "bench", "--broker", "custom"}
+	for _, s := range sites {
+		cas = append(cas, s.ca...)
+		connectTo = append(connectTo, s.host+":443="+s.address)
+		put = append(put, "--to", "https://"+s.host)
+	}
 	ca := filepath.Join(l.home, "ca.pem")
-	if err := os.WriteFile(ca, service.Certificate, 0o600); err != nil {
+	if err := os.WriteFile(ca, cas, 0o600); err != nil {
 		return err
 	}
 	l.env = []string{
 		"HOME=" + l.home, "PATH=" + os.Getenv("PATH"), "HEXRD_UPSTREAM_CA=" + ca, "HEXRD_PRIVATE=127.0.0.1/32",
-		"HEXRD_CONNECT_TO=" + nearHost + ":443=" + service.Address + "," + farHost + ":443=" + relay,
+		"HEXRD_CONNECT_TO=" + strings.Join(connectTo, ","),
 	}
 	if err := l.startCluster(ctx, nodes); err != nil {
 		return err
@@ -47,8 +59,7 @@ func (l *laptop) start(ctx context.Context, nodes int, service *dev.Service, rel
 	if err := errors.Join(
 		l.as(ctx, operator, "settings", "set", "rate_per_second", "1000000"),
 		l.as(ctx, operator, "settings", "set", "rate_burst", "1000000"),
-		l.as(ctx, "/hexr/provisioner/bench/ci", "put", "key", "--tenant", "bench",
-			"--broker", "custom", "--to", "https://"+nearHost, "--to", "https://"+farHost),
+		l.as(ctx, "/hexr/provisioner/bench/ci", put...),
 	); err != nil {
 		return err
 	}

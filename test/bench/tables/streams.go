@@ -56,7 +56,7 @@ func measureStreams(ctx context.Context, hexrd string, open time.Duration) (brok
 	}
 	l := &laptop{hexrd: hexrd}
 	defer func() { err = errors.Join(err, l.close(ctx), service.Close()) }()
-	if err := l.start(ctx, 1, service, service.Address); err != nil {
+	if err := l.start(ctx, 1, site{nearHost, service.Address, service.Certificate}); err != nil {
 		return broker, front, err
 	}
 	posting, fail := context.WithCancelCause(ctx)
