@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 
 	"github.com/hexrdev/hexrd/client"
 )
@@ -39,7 +38,7 @@ type agentKey struct {
 // agent is one identity at one front.
 type agent struct {
 	agentKey
-	token *jwtsvid.SVID // the latest
+	token *parsedToken // the latest
 	uses  map[*runningUse]bool
 	ended context.Context // with the reason
 	end   context.CancelCauseFunc
@@ -53,7 +52,7 @@ type runningUse struct {
 }
 
 // enter tracks a use until its leave is called. The context ends when the use must. A node has verified the token before.
-func (a *agents) enter(ctx context.Context, svid *jwtsvid.SVID, front, receipt string) (context.Context, *runningUse) {
+func (a *agents) enter(ctx context.Context, svid *parsedToken, front, receipt string) (context.Context, *runningUse) {
 	key := agentKey{svid.ID, front}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,14 +91,14 @@ func (a *agents) leave(who *agent, use *runningUse) {
 }
 
 // need reports whether the front has running uses whose token this one would replace.
-func (a *agents) need(svid *jwtsvid.SVID, front string) bool {
+func (a *agents) need(svid *parsedToken, front string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.byKey[agentKey{svid.ID, front}].needs(svid)
 }
 
 // renew takes a newer token for the front's running uses. A node has verified it before.
-func (a *agents) renew(svid *jwtsvid.SVID, front string) {
+func (a *agents) renew(svid *parsedToken, front string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if who := a.byKey[agentKey{svid.ID, front}]; who.needs(svid) {
@@ -107,14 +106,14 @@ func (a *agents) renew(svid *jwtsvid.SVID, front string) {
 	}
 }
 
-func (w *agent) needs(svid *jwtsvid.SVID) bool {
+func (w *agent) needs(svid *parsedToken) bool {
 	switch {
 	case w == nil:
 		return false
 	case w.front == "": // fronts up to 0.2.0 can't be told apart, so they share the token that lasts longest
 		return svid.Expiry.After(w.token.Expiry)
 	}
-	return svid.Marshal() != w.token.Marshal() // the replacement of a revoked token may expire sooner
+	return svid.text != w.token.text // the replacement of a revoked token may expire sooner
 }
 
 // watch runs while the agent has uses.
@@ -145,7 +144,7 @@ type receiptChecker interface {
 // check ends the uses whose receipts are no longer valid. Its error concerns all of the agent's uses.
 func (a *agents) check(who *agent) error {
 	a.mu.Lock()
-	token, byReceipt := who.token.Marshal(), map[string][]*runningUse{}
+	token, byReceipt := who.token.text, map[string][]*runningUse{}
 	for use := range who.uses {
 		if receipt := *use.receipt.Load(); receipt != "" {
 			byReceipt[receipt] = append(byReceipt[receipt], use)
@@ -169,6 +168,3 @@ func (a *agents) check(who *agent) error {
 func unanswered(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrThrottled) || errors.Is(err, context.DeadlineExceeded)
 }
-
-// parseToken reads a token without verifying it, which only nodes do.
-func parseToken(token string) (*jwtsvid.SVID, error) { return jwtsvid.ParseInsecure(token, nil) }

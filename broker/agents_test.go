@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -41,7 +40,7 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 	t.Parallel()
 	ca, cluster := testcluster.NewAuthority(t).CA, &counter{}
 	b := New(Config{Vault: cluster, CheckEvery: time.Hour})
-	checksAfter := func(token *jwtsvid.SVID) int32 {
+	checksAfter := func(token *parsedToken) int32 {
 		tell(t, b, token)
 		return cluster.checks.Load()
 	}
@@ -127,7 +126,7 @@ func TestTokenChecksWait(t *testing.T) {
 	}
 }
 
-func mint(t *testing.T, ca *dev.CA, life time.Duration) *jwtsvid.SVID {
+func mint(t *testing.T, ca *dev.CA, life time.Duration) *parsedToken {
 	t.Helper()
 	token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
 	if err != nil {
@@ -141,9 +140,9 @@ func mint(t *testing.T, ca *dev.CA, life time.Duration) *jwtsvid.SVID {
 }
 
 // tell gives the broker a token as a front does, and returns the answer's status.
-func tell(t *testing.T, b *Broker, token *jwtsvid.SVID) int {
+func tell(t *testing.T, b *Broker, token *parsedToken) int {
 	r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil), httptest.NewRecorder()
-	r.Header.Set(agentHeader, token.Marshal())
+	r.Header.Set(agentHeader, token.text)
 	b.ServeHTTP(w, r)
 	return w.Code
 }

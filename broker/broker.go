@@ -10,7 +10,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -142,7 +141,7 @@ func parseRequest(r *http.Request) (to destination, path string, part *byteRange
 }
 
 // decide has the cluster decide and audit a use. It also returns the agent's token, which a node has then verified.
-func (b *Broker) decide(r *http.Request, req *hexrv1.UseRequest) (client.Used, *jwtsvid.SVID, error) {
+func (b *Broker) decide(r *http.Request, req *hexrv1.UseRequest) (client.Used, *parsedToken, error) {
 	if req.GetAgentToken() == "" || !utf8.ValidString(req.GetAgentToken()) { // gRPC could not send it
 		return client.Used{}, nil, errToken
 	}

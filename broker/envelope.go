@@ -18,7 +18,7 @@ type envelope struct {
 }
 
 func (e envelope) addTo(r *http.Request) {
-	r.Header[agentHeader] = []string{e.token, url.Values{"front": {e.front}, "scope": {e.scope}}.Encode()}
+	r.Header[agentHeader] = []string{e.token, "front=" + url.QueryEscape(e.front) + "&scope=" + url.QueryEscape(e.scope)}
 }
 
 // takeEnvelope removes the envelope from a request.

@@ -36,7 +36,7 @@ func TestFrontHoldsARequestForFifteenSeconds(t *testing.T) {
 				}))
 			})
 			f := NewFront(FrontConfig{
-				Token: func(context.Context, string) (string, error) { return mint(t, ca, time.Hour).Marshal(), nil },
+				Token: func(context.Context, string) (string, error) { return mint(t, ca, time.Hour).text, nil },
 				Dial: func(ctx context.Context) (net.Conn, error) {
 					if time.Since(begin) < c.absence {
 						return nil, syscall.ENOENT

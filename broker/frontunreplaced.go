@@ -51,10 +51,13 @@ func (t reportingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 var wholeValue = regexp.MustCompile(strings.ReplaceAll(`"V"|>V<|(?:^|&)[\w%.-]+=V(?:&|$)|\r\n\r\nV\r\n`,
 	"V", `(?:\w+[ +])?[\w%.:/-]*`+placeholders.String()))
 
-var decodeTildes = strings.NewReplacer("%7E", "~", "%7e", "~")
+// decodeTildes copies only a text that has one, unlike a strings.Replacer.
+func decodeTildes(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "%7E", "~"), "%7e", "~")
+}
 
 func secretsInBody(body string) (paths []string) {
-	if body = decodeTildes.Replace(body); !strings.Contains(body, hexrv1.PlaceholderMark) {
+	if body = decodeTildes(body); !strings.Contains(body, hexrv1.PlaceholderMark) {
 		return nil
 	}
 	for _, value := range wholeValue.FindAllString(strings.ReplaceAll(body, "&", "&&"), -1) { // matches cannot share a separator

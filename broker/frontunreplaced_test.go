@@ -56,7 +56,7 @@ func FuzzSecretsInBody(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body string) {
 		for _, path := range secretsInBody(body) {
-			if !strings.Contains(decodeTildes.Replace(body), Placeholder(path)) {
+			if !strings.Contains(decodeTildes(body), Placeholder(path)) {
 				t.Errorf("found %q in %q", path, body)
 			}
 		}

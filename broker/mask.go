@@ -55,15 +55,15 @@ func (m *mask) addForms(value []byte) {
 		inURL, url.QueryEscape(inURL), escapes.ReplaceAllStringFunc(inURL, strings.ToLower), strings.ReplaceAll(inURL, "+", "%20"),
 		url.PathEscape(text), strings.Join(strings.Split(text, ""), "\x00"),
 	} {
-		m.add([]byte(form))
+		m.add(form)
 	}
 	if run := longestRun(text); run != text && len(run) >= minRun && base64Key.MatchString(text) {
-		m.add([]byte(run))
+		m.add(run)
 	}
 	for before := range 3 {
 		piece := base64Piece(value, before)
 		m.add(piece)
-		m.add([]byte(toURLAlphabet.Replace(string(piece))))
+		m.add(toURLAlphabet.Replace(piece))
 	}
 }
 
@@ -109,26 +109,26 @@ func longestRun(value string) (longest string) {
 
 var escapes = regexp.MustCompile(`%[0-9A-F]{2}`)
 
-func (m *mask) add(pattern []byte) {
+func (m *mask) add(pattern string) {
 	for _, p := range m.patterns {
-		if bytes.Equal(p, pattern) {
+		if string(p) == pattern {
 			return
 		}
 	}
 	if len(pattern) >= minPattern {
-		m.patterns, m.longest = append(m.patterns, pattern), max(m.longest, len(pattern))
+		m.patterns, m.longest = append(m.patterns, []byte(pattern)), max(m.longest, len(pattern))
 	}
 }
 
 // base64Piece returns the part of a base64 text that depends only on value, when value starts at an offset of before (mod 3). It
 // drops the characters at both ends, which also depend on the neighbouring bytes.
-func base64Piece(value []byte, before int) []byte {
+func base64Piece(value []byte, before int) string {
 	all := base64.RawStdEncoding.EncodeToString(append(make([]byte, before), value...))
 	begin, end := (before*8+5)/6, len(all)
 	if (before+len(value))%3 != 0 {
 		end--
 	}
-	return []byte(all[min(begin, end):end])
+	return all[min(begin, end):end]
 }
 
 // hide writes stars into out wherever text, which is as long, has a pattern.

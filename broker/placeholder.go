@@ -147,8 +147,10 @@ func holdsKey(value string) bool {
 // name at a zero byte.
 func fieldName(sent string) string {
 	sent, _, _ = strings.Cut(sent, "\x00")
-	return strings.NewReplacer(".", "_", " ", "_").Replace(strings.Trim(sent, "[] "))
+	return toUnderscores.Replace(strings.Trim(sent, "[] "))
 }
+
+var toUnderscores = strings.NewReplacer(".", "_", " ", "_")
 
 // plainHeader matches the names of headers that services get. Many servers take other characters for a dash.
 var plainHeader = regexp.MustCompile(`^[A-Za-z0-9-]+$`)

@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -18,13 +19,14 @@ func (f *Front) sendWithRetry(r *http.Request, e envelope) (resp *http.Response,
 			return nil, err
 		}
 	}
-	attempt := func() *http.Request { return r }
+	attempt := func() *http.Request { return r.WithContext(r.Context()) }
 	if held != nil {
 		defer held.Release()
 		attempt = held.Attempt
 	}
 	send := func(token string) (*http.Response, error) {
-		r := attempt().Clone(r.Context())
+		r := attempt()
+		r.Header = maps.Clone(r.Header) // the first attempt may still be writing its own
 		e.token = token
 		e.addTo(r)
 		if r.Body == nil { // net/http repeats a GET whose connection breaks, unless it has a body

@@ -126,7 +126,7 @@ func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
 					if time.Since(begin) > until {
 						return "", errors.New("no identity")
 					}
-					return mint(t, ca, time.Minute).Marshal(), nil
+					return mint(t, ca, time.Minute).text, nil
 				},
 			})
 			f.running.Add(1)
