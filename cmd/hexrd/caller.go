@@ -45,6 +45,11 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(), Version: version(),
 		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()], AuditedTenant: tenantOfSubject(get("caller")),
 	}
+	if all, _ := cmd.Flags().GetBool("all-scopes"); all { // an agent may not, and an operator must name a tenant
+		if cfg.Class = caller.Provisioner; namesScope(cmd) {
+			cfg.ContextClass = caller.Lister
+		}
+	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
 		return cfg, exit.Usagef("--addr contains no address: use host:port")
 	}

@@ -17,6 +17,7 @@ func newDeleteCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer warnOfSurvivors(ctx, cmd, c, resp.GetPath(), scope)
 			undelete := "hexrd undelete " + resp.GetPath()
 			if shortScope(resp.GetScope()) == projectOf(cmd) {
 				return o.one(resp, "%s: deleted; to restore it, run `%s`", resp.GetPath(), undelete)

@@ -18,7 +18,7 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 		return err
 	}
 	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
-	to.CallerFlags = repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
+	to.CallerFlags = callerFlags(cmd)
 	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
 	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		to.Client, to.Scope, to.DevDir = c, scope, calledDevDir(cmd)
@@ -34,6 +34,11 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 		}
 		return err
 	})
+}
+
+// callerFlags returns the flags that give a recommended command this one's cluster and identity.
+func callerFlags(cmd *cobra.Command) string {
+	return repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
 }
 
 // repeatFlags returns those of the named flags that were given, for the end of a command that the user may paste.

@@ -99,6 +99,7 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Binding == nil && !targets.Fits(string(value), resp.GetBinding()) {
 					cmd.PrintErrf("hexrd: warning: the value does not fit the URL or key prefix in the binding of %s: put it again with a new binding (--broker)\n", resp.GetPath())
 				}
+				defer warnOfShadows(ctx, cmd, c, resp.GetPath(), scope)
 				return errors.Join(recorderOf(cmd).Put(ctx, resp, value), showPut(o, resp))
 			})
 		},

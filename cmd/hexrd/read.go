@@ -91,12 +91,16 @@ func secretObject(s client.Secret) map[string]any {
 }
 
 func newListCommand() *cobra.Command {
-	var deleted, overdue bool
-	cmd := scopedCommand("list [PREFIX]", "List secrets, without their values", cobra.MaximumNArgs(1),
+	var deleted, overdue, allScopes bool
+	var cmd *cobra.Command
+	cmd = scopedCommand("list [PREFIX]", "List secrets, without their values", cobra.MaximumNArgs(1),
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
+			if allScopes && !namesScope(cmd) {
+				scope = "" // the whole tenant, also in a project
+			}
 			t := o.table("PATH\tVERSION\tCREATED\tVALUE\tSCOPE")
 			for s, err := range c.List(ctx, client.ListOptions{
-				Prefix: strings.Join(args, ""), Scope: scope, PageSize: 1000, IncludeDeleted: deleted, Overdue: overdue,
+				Prefix: strings.Join(args, ""), Scope: scope, PageSize: 1000, IncludeDeleted: deleted, Overdue: overdue, AllScopes: allScopes,
 			}) {
 				if err != nil {
 					return err
@@ -106,13 +110,14 @@ func newListCommand() *cobra.Command {
 			return t.end()
 		})
 	cmd.PostRun = func(cmd *cobra.Command, _ []string) {
-		// No call lists an agent's roles, so this can't name them.
-		if projectOf(cmd) != "" && !outputOf(cmd).json && !slices.ContainsFunc([]string{"scope", "agent", "tenant"}, cmd.Flags().Changed) {
+		// An agent can't list its roles, so this can't name them.
+		if projectOf(cmd) != "" && !outputOf(cmd).json && !namesScope(cmd) && !allScopes {
 			cmd.PrintErrln("hexrd: roles can have their own secrets too, which `hexrd list --scope ROLE` shows")
 		}
 	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "include secrets that can be undeleted, and bindings whose secret is gone")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "list only secrets whose rotation is overdue")
+	cmd.Flags().BoolVar(&allScopes, "all-scopes", false, "as a provisioner or operator, include every agent and role of the tenant, or every role of --agent")
 	return cmd
 }
 

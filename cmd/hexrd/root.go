@@ -75,6 +75,7 @@ cluster's current state.`,
 		addCommands(root)
 	}
 	blameUsage(root)
+	warnOfRepeatedScopes(root)
 	root.AddCommand(newEnvironmentTopic()) // after blameUsage, which would make it a command
 	root.SetHelpFunc(printHelp)
 	return root

@@ -63,7 +63,11 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 				if verify != "" {
 					opts.Verify = verifyBy(cmd, verify, interrupt)
 				}
-				return rotate(ctx, c, recorderOf(cmd), o, args[0], opts)
+				if err := rotate(ctx, c, recorderOf(cmd), o, args[0], opts); err != nil {
+					return err
+				}
+				warnOfShadows(ctx, cmd, c, args[0], scope)
+				return nil
 			})
 		},
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,13 +13,17 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
+var scopeFlags = []string{"scope", "agent", "tenant"}
+
+func namesScope(cmd *cobra.Command) bool { return slices.ContainsFunc(scopeFlags, cmd.Flags().Changed) }
+
 // addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
 // TENANT.
 func addScopeFlags(cmd *cobra.Command) {
 	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
 	cmd.Flags().String("agent", "", "use this agent's scope: TENANT/AGENT")
 	cmd.Flags().String("tenant", "", "use this tenant's shared scope")
-	cmd.MarkFlagsMutuallyExclusive("scope", "agent", "tenant")
+	cmd.MarkFlagsMutuallyExclusive(scopeFlags...)
 }
 
 func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string, error) {

@@ -20,7 +20,7 @@ const (
 	maxScopes     = 10_000
 )
 
-// scopeIndex finds the scopes that secrets were stored in. No call lists them, so it reads the puts in the audit log. Each
+// scopeIndex finds the scopes that secrets were stored in. No call lists the tenants, so it reads the puts in the audit log. Each
 // update continues where the last one stopped.
 type scopeIndex struct {
 	mu     sync.Mutex

@@ -25,7 +25,7 @@ func TestAgentsAreOffered(t *testing.T) {
 		}
 	}
 	fill(t, c)
-	shows("secrets", ">acme/billing</a>", ">acme/researcher</a>", ">shared in acme</a>")
+	shows("secrets", ">acme/billing</a>", ">acme/researcher</a>", ">all of acme</a>")
 	shows("secrets?tenant=acme&agent=researcher", "No, hidden from the program", "api.openai.com", "Yes, secret but readable", "warehouse/password")
 
 	role := client.PutOptions{Scope: "spiffe://hexr.cloud/agent/news/crew/writer"}

@@ -17,6 +17,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 )
 
 var (
@@ -52,7 +53,7 @@ func parseTemplates(names ...string) map[string]*template.Template {
 		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy,
 		"ms": func(d time.Duration) int64 { return d.Milliseconds() }, "until": func(t time.Time) string { return span(time.Until(t)) },
 		"gib": func(n uint64) string { return fmt.Sprintf("%.1f", float64(n)/(1<<30)) }, "every": every, "printable": hexrv1.Printable,
-		"sightOf": sightOf, "sightIn": sightIn, "sentTo": sentTo, "hostIn": hostIn, "adviceOn": adviceOn,
+		"sightOf": sightOf, "sightIn": sightIn, "sentTo": sentTo, "hostIn": hostIn, "adviceOn": adviceOn, "shadows": calls.Shadows,
 	}).ParseFS(templateFiles, "templates/layout.html"))
 	pages := map[string]*template.Template{}
 	for _, name := range names {

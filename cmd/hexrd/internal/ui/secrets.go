@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
@@ -29,6 +30,8 @@ type secretsView struct {
 	MayBind       bool        // to brokers
 	Agents        []hexrv1.ID // that the viewer can pick
 	Groups        []scopeView
+	More          bool // secrets than the groups show
+	OnlyKnown     bool // the cluster can't list all scopes yet
 	Presets       []broker.Preset
 }
 
@@ -43,6 +46,10 @@ type scopeView struct {
 
 // Shared reports whether the scope is a whole tenant.
 func (g scopeView) Shared() bool { return hexrv1.SplitID(g.Scope).Agent == "" }
+
+func (g scopeView) sort() {
+	slices.SortStableFunc(g.Secrets, func(a, b *hexrv1.SecretInfo) int { return cmp.Compare(sightOf(a).rank, sightOf(b).rank) })
+}
 
 func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
@@ -62,29 +69,40 @@ func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 		}
 	case "operator", "provisioner":
 		known := s.knownScopes(ctx, current)
-		view.Agents, view.Groups = offered(known, view.Tenant), v.groups(ctx, view.Tenant, view.Agent, known)
+		if view.Tenant != "" {
+			v.listGroups(ctx, &view, known)
+			known = append(known, v.scope(view.Tenant, ""))
+		}
+		for _, g := range view.Groups {
+			if len(g.Secrets) > 0 {
+				known = append(known, g.Scope)
+			}
+		}
+		slices.Sort(known)
+		view.Agents = offered(known, view.Tenant)
 	}
 	s.render(w, http.StatusOK, "secrets", "page", view)
 }
 
-// groups lists the secrets of an agent, of its processes among the known scopes, and of its tenant. It leaves out the empty
-// ones, except the first.
-func (v *viewer) groups(ctx context.Context, tenant, agent string, known []string) []scopeView {
-	if tenant == "" {
-		return nil
+// listGroups lists the secrets of the view's tenant, or those of its agent followed by the shared ones. It leaves out empty groups,
+// except the first. If the cluster can't list all scopes, it finds only the agent's processes among the known scopes.
+func (v *viewer) listGroups(ctx context.Context, view *secretsView, known []string) {
+	first := v.scope(view.Tenant, view.Agent)
+	var processes []string
+	if view.OnlyKnown = calls.LacksAllScopes(ctx, v.client); view.OnlyKnown {
+		view.Groups = []scopeView{v.list(ctx, first)}
+		processes = slices.DeleteFunc(slices.Clone(known), func(scope string) bool { return scope == first || hexrv1.SplitID(scope).Scope() != first })
+	} else {
+		view.Groups, view.More = v.listAllScopes(ctx, first)
 	}
-	first := v.scope(tenant, agent)
-	groups := []scopeView{v.list(ctx, first)}
-	if agent == "" {
-		return groups
+	if view.Agent == "" {
+		return
 	}
-	processes := slices.DeleteFunc(slices.Clone(known), func(scope string) bool { return scope == first || hexrv1.SplitID(scope).Scope() != first })
-	for _, scope := range append(processes[:min(len(processes), maxProcesses)], v.scope(tenant, "")) {
+	for _, scope := range append(processes[:min(len(processes), maxProcesses)], v.scope(view.Tenant, "")) {
 		if g := v.list(ctx, scope); g.Err != nil || len(g.Secrets) > 0 {
-			groups = append(groups, g)
+			view.Groups = append(view.Groups, g)
 		}
 	}
-	return groups
 }
 
 func mayWrite(class string) bool { return class == "provisioner" || class == "agent" }
@@ -107,7 +125,7 @@ func (v *viewer) list(ctx context.Context, scope string) scopeView {
 		}
 		view.Secrets = append(view.Secrets, secret)
 	}
-	slices.SortStableFunc(view.Secrets, func(a, b *hexrv1.SecretInfo) int { return cmp.Compare(sightOf(a).rank, sightOf(b).rank) })
+	view.sort()
 	return view
 }
 
@@ -116,6 +134,8 @@ type secretView struct {
 	*hexrv1.SecretInfo
 	Versions   []*hexrv1.VersionInfo // the newest first
 	Uses       []*hexrv1.AuditRow    // the newest first
+	Copies     []*hexrv1.SecretInfo  // in narrower scopes
+	CopiesErr  error
 	MayWrite   bool
 	MaySeeUses bool
 	Done       string // what the viewer just did
@@ -151,6 +171,7 @@ func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 		SecretInfo: info, Versions: versions.GetVersions(), MayWrite: mayWrite(v.class()), MaySeeUses: maySeeAudit(current.class()), Done: done[r.FormValue("done")],
 	}
 	slices.Reverse(view.Versions)
+	view.Copies, view.CopiesErr = v.copies(ctx, info)
 	rows, _ := current.feed.newest()
 	for i := len(rows) - 1; i >= 0 && len(view.Uses) < maxUses; i-- {
 		if rows[i].GetPath() == info.GetPath() && rows[i].GetScope() == info.GetScope() && !current.isOwn(rows[i]) {

@@ -49,6 +49,9 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 		}
 	}
 	p.keepServers()
+	for _, e := range p.Pending() {
+		p.noteReplaced(e, found.own[e.Path])
+	}
 	return p.rehearse(ctx, c, found)
 }
 

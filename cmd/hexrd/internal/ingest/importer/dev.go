@@ -73,6 +73,7 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 	if err != nil {
 		return nil, err
 	}
+	plan.WarnOfRotated(p.Log, recorder.DevDir, p.prod.CallerFlags)
 	if p.prod.DryRun {
 		p.say("this is a dry run, which stores nothing. The import would report:")
 	} else if err := recorder.write(ctx, agent, plan); err != nil {
@@ -132,6 +133,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		}
 		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || p.isPreset(&e))
 		e.Unchanged = e.Unchanged || p.isUnchanged(&e)
+		e.sameValue = v.Value != "" && p.kept.Plain[v.Name] == v.Value
 		entries = append(entries, e)
 	}
 	if err := p.leaveSettings(entries); err != nil {

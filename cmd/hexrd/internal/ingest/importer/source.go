@@ -34,6 +34,8 @@ type Entry struct {
 	object    bool    // Value is the JSON of the fields
 	undecoded rawJSON // an object that is too large unless it is split
 
+	rotated *hexrv1.SecretInfo // the version that it replaces, if a rotation wrote that
+
 	// Only an import into the dev cluster sets these.
 	verdict   visibility.Verdict
 	binding   *hexrv1.Binding // nil: the program gets the value
@@ -41,6 +43,7 @@ type Entry struct {
 	advice    string          // without a binding: the command that hides the value, or why none does
 	writer    *client.Client  // nil: the caller
 	routine   bool            // a dev cluster accepts it, so a rehearsal would only clutter the audit
+	sameValue bool            // the stored value is readable and equal, although the binding may change
 }
 
 // flatten turns an entry's fields into one value, or with split into an entry each.
