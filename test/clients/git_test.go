@@ -49,11 +49,12 @@ func (p *project) testGit(t *testing.T) {
 
 // testReadOnlyGit uses the repositories that testGit has filled.
 func (p *project) testReadOnlyGit(t *testing.T) {
-	for name, key := range map[string]string{"github": "GITHUB_TOKEN", "gitlab": "GITLAB_TOKEN"} {
+	for _, name := range []string{"github", "gitlab"} {
+		key := keyVariables[name+".com"]
 		newest := "git -C " + filepath.Join(p.services.repos, "acme", name+".git") + " log -1 --format=%s"
 		_, log := p.shell(t, fmt.Sprintf(`hexrd limit %[1]s --read-only
 			echo %[1]s=%[3]s > again.env
-			hexrd run --import again.env -- true
+			hexrd run --proxy --import again.env -- true
 			hexrd run -- git clone -q https://%[2]s.com/acme/%[2]s.git read-%[2]s
 			cd read-%[2]s
 			hexrd run -- git -c protocol.version=0 fetch -q --refetch
