@@ -31,10 +31,13 @@ func pageOpener(cmd *cobra.Command, purpose string, onlyPrint bool) func(url str
 	}
 }
 
-// acceptPasted lets the user paste the redirect's URL on standard input.
+// acceptPasted lets the user paste the redirect's URL on standard input, and says why hexrd waits for another one.
 func acceptPasted(ctx context.Context, cmd *cobra.Command, redirect *consent.Redirect) {
 	redirect.Pasted = linesOf(ctx, cmd.InOrStdin())
 	redirect.Rejected = func() {
 		cmd.PrintErrln("hexrd: that is not this consent's redirect: paste the whole URL, with its code and state")
+	}
+	redirect.Retrying = func() {
+		cmd.PrintErrln("hexrd: the provider refused a scope, so trying again without offline_access. The tokens may then expire with your session at the provider")
 	}
 }

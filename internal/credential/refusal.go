@@ -43,6 +43,10 @@ var deadGrants = []struct {
 	{"error", "token_revoked", 0},                          // Slack
 	{"error", "token_expired", 0},                          // Slack
 	{"error", "account_inactive", 0},                       // Slack
+
+	// Dex's code is invalid_request, which it also uses for a malformed request.
+	{"error_description", "Refresh token is invalid or has already been claimed by another client.", 0},
+	{"error_description", "Refresh token expired.", 0},
 }
 
 // IsDeadGrant reports whether a refresh failed because the provider rejects the refresh token.

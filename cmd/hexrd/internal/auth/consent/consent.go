@@ -6,12 +6,12 @@ package consent
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
+	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -32,7 +32,8 @@ type Config struct {
 	Params                    map[string]string // more fields for token requests, unless empty; not nil
 	Transport                 http.RoundTripper // nil: the default
 
-	server serverMetadata // zero without discovery
+	server            serverMetadata // zero without discovery
+	offlineIsOptional bool           // discovery added offline_access to Scopes
 }
 
 // Validate checks the endpoints.
@@ -48,14 +49,22 @@ func (c *Config) Validate() error {
 
 // Exchange tells brokers how to refresh the tokens.
 func (c *Config) Exchange() *hexrv1.Exchange {
-	e := &hexrv1.Exchange{Kind: hexrv1.Exchange_REFRESH_TOKEN, Url: c.TokenURL, ClientId: c.ClientID, Params: map[string]string{}}
+	e := &hexrv1.Exchange{Kind: hexrv1.Exchange_REFRESH_TOKEN, Url: c.TokenURL, ClientId: c.ClientID, Params: c.givenParams()}
 	e.Basic = c.authStyle() == oauth2.AuthStyleInHeader
-	for name, value := range c.Params {
-		if value != "" {
-			e.Params[name] = value
-		}
+	if _, given := c.Params["scope"]; !given && len(c.Scopes) > 0 && quirks[origin(c.AuthURL)].refreshNeedsScope {
+		e.Params["scope"] = strings.Join(c.Scopes, " ")
 	}
 	return e
+}
+
+func (c *Config) givenParams() map[string]string {
+	params := map[string]string{}
+	for name, value := range c.Params {
+		if value != "" {
+			params[name] = value
+		}
+	}
+	return params
 }
 
 func (c *Config) authStyle() oauth2.AuthStyle {
@@ -83,61 +92,6 @@ func (c *Config) Authorize(ctx context.Context, redirect *Redirect, show func(ur
 	return credential.Grant{
 		ClientSecret: c.ClientSecret, RefreshToken: token.RefreshToken, AccessToken: token.AccessToken, IssuedAt: time.Now(), ExpiresAt: token.Expiry,
 	}, nil
-}
-
-// codeFlow gets a code in the browser and redeems it. hint says what to check if the token endpoint refuses.
-func (c *Config) codeFlow(ctx context.Context, redirect *Redirect, show func(url string), hint string, page ...oauth2.AuthCodeOption) (*oauth2.Token, error) {
-	app := oauth2.Config{
-		ClientID: c.ClientID, ClientSecret: c.ClientSecret, Scopes: c.Scopes, RedirectURL: redirect.URL,
-		Endpoint: oauth2.Endpoint{AuthURL: c.AuthURL, TokenURL: c.TokenURL, AuthStyle: c.authStyle()},
-	}
-	state, verifier := rand.Text(), oauth2.GenerateVerifier()
-	show(app.AuthCodeURL(state, append(c.pageOptions(verifier), page...)...))
-	answer, err := redirect.wait(ctx, state)
-	if err == nil {
-		err = c.checkAnswer(answer)
-	}
-	if err != nil {
-		return nil, err
-	}
-	options := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
-	for name, value := range c.Exchange().GetParams() {
-		options = append(options, oauth2.SetAuthURLParam(name, value))
-	}
-	token, err := app.Exchange(ctx, answer.Get("code"), options...)
-	if err != nil {
-		return nil, fmt.Errorf("redeem the code: %w", explain(err, hint))
-	}
-	return token, nil
-}
-
-func (c *Config) pageOptions(verifier string) []oauth2.AuthCodeOption {
-	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(verifier)}
-	if resource := c.Params["resource"]; resource != "" {
-		options = append(options, oauth2.SetAuthURLParam("resource", resource))
-	}
-	for name, value := range c.offlineParams() {
-		if page, err := url.Parse(c.AuthURL); err == nil && !page.Query().Has(name) { // providers refuse a repeated parameter
-			options = append(options, oauth2.SetAuthURLParam(name, value))
-		}
-	}
-	return options
-}
-
-// checkAnswer verifies iss (RFC 9207) first, so that one server's code never goes to another's token endpoint.
-func (c *Config) checkAnswer(answer url.Values) error {
-	iss := answer.Get("iss")
-	switch {
-	case !c.isIssuer(iss) && (answer.Has("iss") || c.server.SendsIssuer):
-		return fmt.Errorf("the redirect names the unexpected issuer %.200q, so its code was not used: check the endpoints and --issuer", iss)
-	case answer.Get("error") == "invalid_target" && c.Params["resource"] != "":
-		return fmt.Errorf("the provider refused the resource with %.400q: omit it with --token-param resource=", answer.Get("error_description"))
-	case answer.Has("error"):
-		return fmt.Errorf("the provider refused the authorization with %.64q: %.400q", answer.Get("error"), answer.Get("error_description"))
-	case answer.Get("code") == "":
-		return errors.New("the redirect has no code")
-	}
-	return nil
 }
 
 // probeResource refreshes once, because some servers require the resource in a refresh and others refuse it. Brokers never probe.

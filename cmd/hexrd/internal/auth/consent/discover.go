@@ -112,8 +112,9 @@ func (c *Config) applyMetadata() {
 	if slices.Contains(m.AuthMethods, "client_secret_post") && !slices.Contains(m.AuthMethods, "client_secret_basic") {
 		c.ClientAuth = cmp.Or(c.ClientAuth, "post")
 	}
-	if m.hasOfflineAccess() {
+	if m.hasOfflineAccess() && !slices.Contains(c.Scopes, offlineAccess) {
 		c.addScope(offlineAccess)
+		c.offlineIsOptional = len(c.Scopes) > 0
 	}
 }
 

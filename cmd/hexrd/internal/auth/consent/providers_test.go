@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -103,5 +104,73 @@ func TestAnOutageIsNoRefusal(t *testing.T) {
 			t.Errorf("a sign-in, %s: %v", code, err)
 		}
 		server.Close()
+	}
+}
+
+func TestRetryWithoutOfflineAccess(t *testing.T) {
+	const once, twice = "[a offline_access/consent]", "[a offline_access/consent retry a/]"
+	for name, c := range map[string]struct {
+		scopes, first, second, steps string
+		ok                           bool
+	}{
+		"refused at the page":    {"a", "error=invalid_scope", "code=good", twice, true},
+		"refused for the user":   {"a", "code=not_allowed", "code=good", twice, true},
+		"another scope is wrong": {"a", "error=invalid_scope", "error=invalid_scope", twice, false},
+		"the user declined":      {"a", "error=access_denied", "", once, false},
+		"another error":          {"a", "code=invalid_client", "", once, false},
+		"asked for by the user":  {"a offline_access", "error=invalid_scope", "", once, false},
+	} {
+		app := Config{Issuer: "https://id.test/t", Scopes: strings.Fields(c.scopes), Transport: web{
+			serverAt: answer(200, serverJSON),
+			"id.test/token": func(w http.ResponseWriter, r *http.Request) {
+				if code := r.FormValue("code"); code != "good" {
+					answer(400, `{"error": "`+code+`"}`)(w, r)
+					return
+				}
+				answer(200, issuedJSON)(w, r)
+			},
+		}}
+		redirect, err := OpenRedirect(t.Context(), "")
+		if err := cmp.Or(err, app.DiscoverEndpoints(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		var steps []string
+		var browser sync.WaitGroup
+		next := c.first
+		redirect.Retrying = func() { steps, next = append(steps, "retry"), c.second }
+		_, err = app.Authorize(t.Context(), redirect, func(shown string) {
+			page := queryOf(shown)
+			steps = append(steps, page.Get("scope")+"/"+page.Get("prompt"))
+			back := redirect.URL + "?iss=https://id.test/t&state=" + page.Get("state") + "&" + next
+			browser.Go(func() {
+				if resp, err := http.Get(back); err == nil {
+					_ = resp.Body.Close()
+				}
+			})
+		})
+		browser.Wait()
+		redirect.Close()
+		if fmt.Sprint(steps) != c.steps || (err == nil) != c.ok {
+			t.Errorf("%s: %v, %v", name, steps, err)
+		}
+	}
+}
+
+func TestOnlyEntraGetsScopeInRefresh(t *testing.T) {
+	for _, c := range []struct {
+		preset string
+		params map[string]string
+		want   string
+	}{
+		{"microsoft", nil, "map[scope:api://app/use offline_access]"},
+		{"microsoft", map[string]string{"scope": "other"}, "map[scope:other]"},
+		{"microsoft", map[string]string{"scope": ""}, "map[]"},
+		{"google", nil, "map[]"},
+	} {
+		app := Config{Scopes: []string{"api://app/use"}, Params: c.params}
+		Presets[c.preset].Apply(&app)
+		if got := fmt.Sprint(app.Exchange().GetParams()); got != c.want {
+			t.Errorf("%s with %v: brokers send %s", c.preset, c.params, got)
+		}
 	}
 }

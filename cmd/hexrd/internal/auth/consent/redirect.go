@@ -26,8 +26,9 @@ type Redirect struct {
 	URL      string
 	Pasted   <-chan string // the user's lines, if any
 	Rejected func()        // called for a line that is not the answer
+	Retrying func()        // called before a second page is shown, which does not ask for offline_access
 
-	listener net.Listener // nil if URL is not on this machine
+	listener *net.TCPListener // nil if URL is not on this machine
 }
 
 var loopback = map[string]string{"localhost": "127.0.0.1", "127.0.0.1": "127.0.0.1", "::1": "::1"}
@@ -68,7 +69,7 @@ func OpenRedirect(ctx context.Context, text string) (*Redirect, error) {
 	if u.Port() == "0" {
 		u.Host = net.JoinHostPort(u.Hostname(), strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
 	}
-	return &Redirect{URL: u.String(), listener: listener}, nil
+	return &Redirect{URL: u.String(), listener: listener.(*net.TCPListener)}, nil
 }
 
 // Close frees the port.
@@ -126,7 +127,8 @@ func (r *Redirect) serve(ctx context.Context, accept func(url string) bool) (sto
 		_, _ = io.WriteString(w, "hexrd received the provider's answer. Close this tab, and see your terminal for the result.\n")
 	})}
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(r.listener) })
+	_ = r.listener.SetDeadline(time.Time{})
+	serving.Go(func() { _ = server.Serve(borrowed{r.listener}) })
 	return func() {
 		ctx, cancel := context.WithTimeout(ctx, time.Second) // browsers hold spare connections open
 		defer cancel()
@@ -135,3 +137,8 @@ func (r *Redirect) serve(ctx context.Context, accept func(url string) bool) (sto
 		serving.Wait()
 	}
 }
+
+// borrowed is a listener whose Close only interrupts Accept, so that a second wait has the same port.
+type borrowed struct{ *net.TCPListener }
+
+func (b borrowed) Close() error { return b.SetDeadline(time.Now()) }
