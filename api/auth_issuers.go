@@ -48,7 +48,7 @@ func (s *authService) ListOIDCIssuers(context.Context, *hexrv1.ListOIDCIssuersRe
 	resp := &hexrv1.ListOIDCIssuersResponse{}
 	for _, i := range s.replica.state().Signers.GetIssuers() {
 		issuer := &hexrv1.OIDCIssuer{Name: i.GetName(), Kind: i.GetKind(), Audience: i.GetAudience(), OwnerId: i.GetOwnerId(), StaticKeys: i.GetStaticKeys()}
-		issuer.EmailDomains = i.GetSignIn().GetEmailDomains()
+		issuer.EmailDomains, issuer.TrustUnverifiedEmail = i.GetSignIn().GetEmailDomains(), i.GetSignIn().GetTrustUnverifiedEmail()
 		for _, set := range i.GetKeySets() {
 			shown := &hexrv1.OIDCKeySet{Url: set.GetUrl()}
 			for _, key := range set.GetKeys() {

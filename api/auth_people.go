@@ -36,7 +36,7 @@ func classesOf(id string, st *fsm.State) []string {
 	return nil
 }
 
-func howToAdmitPerson(id string) string {
+func howToAdmitPerson(id string, st *fsm.State) string {
 	p, class, ok := oidcid.ParsePerson(id)
 	if !ok {
 		return "this issuer is for people; see `hexrd user add --help`"
@@ -46,8 +46,12 @@ func howToAdmitPerson(id string) string {
 		flag = "auditor-all"
 	}
 	advice := "ask an operator to run `hexrd user add " + shell.Quote(hexrv1.Printable(p.String())) + " --" + flag + " --provider " + p.Issuer + "`"
-	if p.Claim == "sub" && class == "" {
-		return "the provider sent no verified email address in a domain of its --email-domain, so " + advice
+	switch {
+	case p.Claim != "sub" || class != "":
+		return advice
+	case st.OIDCIssuerOf(id).GetSignIn().GetTrustUnverifiedEmail():
+		return "the provider sent no email address of an account in its --email-domain, so " + advice
 	}
-	return advice
+	return "the provider sent no verified email address in its --email-domain. If you have an address there, an administrator can verify it " +
+		"at the provider, or see --trust-unverified-email in `hexrd oidc add --help`. Otherwise, " + advice
 }

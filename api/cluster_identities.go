@@ -41,7 +41,7 @@ func howToAdmit(id string, st *fsm.State) string {
 	case st.Level < builtIn.Class.Level():
 		return fmt.Sprintf("the class %s needs feature level %d; ask an operator to run `hexrd upgrade finish`", builtIn.Class, builtIn.Class.Level())
 	case st.OIDCIssuerOf(id).GetKind() == oidcid.People:
-		return howToAdmitPerson(id)
+		return howToAdmitPerson(id, st)
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && strings.HasSuffix(st.OIDCIssuerOf(id).GetAudience(), "/broker"):
 		return ask + id + " --broker TENANT/NAME`"
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && len(segments[len(segments)-1]) <= maxAgentName:

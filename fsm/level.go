@@ -191,6 +191,8 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.SignIn.client_secret": 2,
 	"hexr.fsm.v1.SignIn.redirect_url":  2,
 
+	"hexr.fsm.v1.SignIn.trust_unverified_email": 3,
+
 	// Rollbacks
 	"hexr.fsm.v1.Access.rollback":            2,
 	"hexr.fsm.v1.Rollback.path":              2,

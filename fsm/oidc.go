@@ -60,6 +60,9 @@ func (x *access) oidcAdd(op *fsmpb.OIDCAdd) *fsmpb.Result {
 	old := x.st.Signers.Issuer(issuer.GetName())
 	x.detail = fmt.Sprintf("oidc %s kind=%s audience=%s owner=%s", issuer.GetName(), issuer.GetKind(), issuer.GetAudience(), issuer.GetOwnerId())
 	if app := issuer.GetSignIn(); app != nil {
+		if app.GetTrustUnverifiedEmail() {
+			x.detail += " trust-unverified-email"
+		}
 		x.detail += " domains=" + strings.Join(app.GetEmailDomains(), ",")
 	}
 	for i, set := range issuer.GetKeySets() {
@@ -91,6 +94,7 @@ func (x *access) oidcAdd(op *fsmpb.OIDCAdd) *fsmpb.Result {
 func covers(a, b *fsmpb.OIDCIssuer) bool {
 	return a.GetKind() == b.GetKind() && a.GetAudience() == b.GetAudience() && a.GetOwnerId() == b.GetOwnerId() &&
 		slices.Equal(a.GetSignIn().GetEmailDomains(), b.GetSignIn().GetEmailDomains()) &&
+		a.GetSignIn().GetTrustUnverifiedEmail() == b.GetSignIn().GetTrustUnverifiedEmail() &&
 		!slices.ContainsFunc(b.GetKeySets(), func(s *fsmpb.OIDCKeySet) bool { return a.KeySet(s.GetUrl()) == nil })
 }
 

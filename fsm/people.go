@@ -50,6 +50,8 @@ func validSignIn(issuer *fsmpb.OIDCIssuer) error {
 		return nil
 	case len(s.GetEmailDomains()) > maxEmailDomains, slices.ContainsFunc(s.GetEmailDomains(), isNoDomain):
 		return refuse("--email-domain: give up to 16 domains such as acme.com, without wildcards")
+	case s.GetTrustUnverifiedEmail() && len(s.GetEmailDomains()) == 0:
+		return refuse("--trust-unverified-email: name the domains to trust with --email-domain")
 	case !validText(s.GetClientSecret(), maxText), !validText(s.GetRedirectUrl(), maxText):
 		return refuse("--redirect-url, --public-client-secret: use up to 256 characters")
 	}

@@ -33,6 +33,20 @@ func TestIssuerForPeople(t *testing.T) {
 	if b.One(nodeID, peopleAdd("acme.com"), ok); b.State().Signers.Has([]uint64{before}) {
 		t.Error("logins outlive their email domain")
 	}
+
+	trusting := func(domains ...string) *fsmpb.Access {
+		a := peopleAdd(domains...)
+		a.GetOidcAdd().Issuer.SignIn.TrustUnverifiedEmail = true
+		return a
+	}
+	refuses("trust in unverified addresses at level 2", trusting("acme.com"))
+	b.One(operID, raise(3, 2), ok)
+	refuses("trust without a domain", trusting())
+	b.One(nodeID, trusting("acme.com"), ok)
+	before = b.State().Signers.Issuer("x").GetNumber()
+	if b.One(nodeID, peopleAdd("acme.com"), ok); b.State().Signers.Has([]uint64{before}) {
+		t.Error("logins outlive the trust in their addresses")
+	}
 }
 
 func TestPersonIsNeverAgentOrBroker(t *testing.T) {

@@ -22,6 +22,8 @@ type OIDCRequest struct {
 	EmailDomains       []string `json:"email_domains,omitempty"`
 	PublicClientSecret string   `json:"public_client_secret,omitempty"`
 	RedirectURL        string   `json:"redirect_url,omitempty"`
+	// TrustUnverifiedEmail lets any address in EmailDomains name a person. It needs feature level 3.
+	TrustUnverifiedEmail bool `json:"trust_unverified_email,omitempty"`
 }
 
 var publicIssuers = map[string][]string{"github": {"https://token.actions.githubusercontent.com"}, "gitlab": {"https://gitlab.com"}}
@@ -33,7 +35,10 @@ func (s *Server) addOIDCIssuer(ctx context.Context, req OIDCRequest) error {
 	}
 	if req.Kind == oidcid.People {
 		issuer.Audience = req.Audience
-		issuer.SignIn = &fsmpb.SignIn{EmailDomains: req.EmailDomains, ClientSecret: req.PublicClientSecret, RedirectUrl: req.RedirectURL}
+		issuer.SignIn = &fsmpb.SignIn{
+			EmailDomains: req.EmailDomains, ClientSecret: req.PublicClientSecret, RedirectUrl: req.RedirectURL,
+			TrustUnverifiedEmail: req.TrustUnverifiedEmail,
+		}
 	}
 	if len(req.URLs) == 0 {
 		req.URLs = publicIssuers[req.Kind]

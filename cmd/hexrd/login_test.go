@@ -25,10 +25,14 @@ func companyOf(t *testing.T, c *testcluster.Cluster) (p *oidctest.Provider, oper
 	operator.certificate(c, "op", "/hexr/operator/olga")
 	operator.want("hexrd context add prod --addr $ADDR --identity op", 0, "")
 	ann.want(firstLogin, exit.Precondition, "no provider for people")
-	operator.want("echo '"+string(p.JWKS())+"' | hexrd oidc add sso --kind people --client-id app --email-domain Acme.com --jwks - --issuer "+p.URL+
-		" --data-dir "+c.Config("n1").DataDir+" --admin-socket "+c.Config("n1").AdminSocket, 0, "hexrd user add")
+	operator.want(addProvider(c, p), 0, "hexrd user add")
 	p.SignInAs(oidctest.Person("Ann@acme.com"))
 	return p, operator, ann
+}
+
+func addProvider(c *testcluster.Cluster, p *oidctest.Provider) string {
+	return "echo '" + string(p.JWKS()) + "' | hexrd oidc add sso --kind people --client-id app --email-domain Acme.com --jwks - --issuer " + p.URL +
+		" --data-dir " + c.Config("n1").DataDir + " --admin-socket " + c.Config("n1").AdminSocket
 }
 
 func TestColleagueSignsInAndIsRemoved(t *testing.T) {
@@ -70,6 +74,24 @@ func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
 	other.want("hexrd context list -o json", 0, "^$")
 	operator.want(advice, 0, "")
 	other.want(firstLogin, 0, `signed in as sub:o'id\|7+ \(provisioner/TENANT\)`)
+}
+
+func TestRemovingSomebodyWithUnverifiedEmail(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	p, operator, ann := companyOf(t, c)
+	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "sub": "o'id|7"})
+	operator.want("hexrd user add ann@acme.com --operator", 0, "")
+	operator.want(ann.want(firstLogin, exit.Denied, "hexrd user add [^`]+"), 0, "write down who")
+	operator.want("hexrd user remove ann@acme.com -o json", 0, `"remaining_subjects":\[{"person":"sub:o'id.*may still have access`)
+	advice := operator.want("unset HEXR_CONTEXT; hexrd user remove --context prod ann@acme.com", exit.NotFound, "hexrd user remove [^`]+")
+	operator.want("unset HEXR_CONTEXT; "+advice, 0, "no longer provisioner/TENANT\n$")
+
+	operator.want(addProvider(c, p)+" --replace --trust-unverified-email; hexrd oidc list", 0, `whoever can set.*acme.com \(also unverified\)`)
+	operator.want("hexrd user add ann@acme.com --operator; hexrd audit query -o json", 0, "trust-unverified-email")
+	ann.want(firstLogin, 0, "signed in as ann@acme.com")
+	operator.want("hexrd user remove ann@acme.com", 0, "no longer operator\n$")
+	ann.want("hexrd members", exit.Denied, "UNKNOWN_IDENTITY")
 }
 
 func TestSignInIsRefreshedUntilLogout(t *testing.T) {

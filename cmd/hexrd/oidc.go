@@ -102,12 +102,16 @@ func listOIDCIssuers(ctx context.Context, o output, c *client.Client, _ []string
 			t.row(i)
 			continue
 		}
+		owner := cmp.Or(i.GetOwnerId(), strings.Join(i.GetEmailDomains(), ","), "-")
+		if i.GetTrustUnverifiedEmail() {
+			owner += " (also unverified)"
+		}
 		for _, set := range i.GetKeySets() {
 			confirmed := when(set.GetConfirmedAt())
 			if i.GetStaticKeys() {
 				confirmed = "static"
 			}
-			t.line(i.GetName(), i.GetKind(), set.GetUrl(), i.GetAudience(), cmp.Or(i.GetOwnerId(), strings.Join(i.GetEmailDomains(), ","), "-"), len(set.GetThumbprints()), confirmed)
+			t.line(i.GetName(), i.GetKind(), set.GetUrl(), i.GetAudience(), owner, len(set.GetThumbprints()), confirmed)
 		}
 	}
 	return t.end()

@@ -2,16 +2,20 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/people"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/oidcid"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 func newUserCommand() *cobra.Command {
@@ -26,12 +30,14 @@ the provider verifies no address in its --email-domain. Each class of a person i
 
 // userFlags name a provider, and classes of a person.
 type userFlags struct {
+	cmd                  *cobra.Command
 	provider             string
 	provisioner, auditor []string // tenants
 	operator, auditorAll bool
 }
 
 func (u *userFlags) addTo(cmd *cobra.Command) *cobra.Command {
+	u.cmd = cmd
 	f := cmd.Flags()
 	f.StringSliceVar(&u.provisioner, "provisioner", nil, "stores the secrets of this `tenant`; can be repeated")
 	f.StringSliceVar(&u.auditor, "auditor", nil, "reads the audit rows of this `tenant`; can be repeated")
@@ -103,6 +109,9 @@ func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []
 	if err != nil {
 		return err
 	}
+	if p.Claim == "sub" {
+		u.cmd.PrintErrln("hexrd: write down who this is: removing their email address will not end this access")
+	}
 	return o.one(user, "%s is %s, and can sign in with `hexrd login`", user.Name, strings.Join(user.Classes, " and "))
 }
 
@@ -134,8 +143,20 @@ func (u *userFlags) remove(ctx context.Context, o output, c *client.Client, args
 	}
 	p.Issuer = u.provider
 	removed, err := d.Remove(ctx, p, classes)
-	if err != nil {
-		return err
+	aliases := d.PossibleAliases(p)
+	if err == nil {
+		err = o.one(map[string]any{"person": p.String(), "removed": removed, "remaining_subjects": aliases}, "%s is no longer %s", p, strings.Join(removed, " or "))
 	}
-	return o.one(map[string]any{"person": p.String(), "removed": removed}, "%s is no longer %s", p, strings.Join(removed, " or "))
+	if len(aliases) > 0 && (err == nil || errors.Is(err, client.ErrNotFound)) {
+		u.warnOfAliases(p, aliases)
+	}
+	return err
+}
+
+func (u *userFlags) warnOfAliases(p oidcid.Person, aliases []*people.User) {
+	u.cmd.PrintErrf("hexrd: %s may still have access as one of these users, whose addresses hexrd does not know. Look them up at the provider. To remove one:\n", p)
+	for _, alias := range aliases {
+		remove := fmt.Sprintf("hexrd user remove %s --provider %s", shell.Quote(hexrv1.Printable(alias.Name)), alias.Provider)
+		u.cmd.PrintErrf("  `%s` (%s)\n", remove+callerFlags(u.cmd), strings.Join(alias.Classes, ", "))
+	}
 }

@@ -256,12 +256,13 @@ func (x *OIDCIssuer) GetSignIn() *SignIn {
 
 // SignIn describes the OAuth client that people sign in with. Its ID is the issuer's audience.
 type SignIn struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	EmailDomains  []string               `protobuf:"bytes,1,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"`
-	ClientSecret  string                 `protobuf:"bytes,2,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // public: nodes give it to anybody
-	RedirectUrl   string                 `protobuf:"bytes,3,opt,name=redirect_url,json=redirectUrl,proto3" json:"redirect_url,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	EmailDomains         []string               `protobuf:"bytes,1,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"`
+	ClientSecret         string                 `protobuf:"bytes,2,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // public: nodes give it to anybody
+	RedirectUrl          string                 `protobuf:"bytes,3,opt,name=redirect_url,json=redirectUrl,proto3" json:"redirect_url,omitempty"`
+	TrustUnverifiedEmail bool                   `protobuf:"varint,4,opt,name=trust_unverified_email,json=trustUnverifiedEmail,proto3" json:"trust_unverified_email,omitempty"` // only in email_domains
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *SignIn) Reset() {
@@ -313,6 +314,13 @@ func (x *SignIn) GetRedirectUrl() string {
 		return x.RedirectUrl
 	}
 	return ""
+}
+
+func (x *SignIn) GetTrustUnverifiedEmail() bool {
+	if x != nil {
+		return x.TrustUnverifiedEmail
+	}
+	return false
 }
 
 type OIDCKeySet struct {
@@ -852,11 +860,12 @@ const file_fsm_fsmpb_login_proto_rawDesc = "" +
 	"\vstatic_keys\x18\x06 \x01(\bR\n" +
 	"staticKeys\x122\n" +
 	"\bkey_sets\x18\a \x03(\v2\x17.hexr.fsm.v1.OIDCKeySetR\akeySets\x12,\n" +
-	"\asign_in\x18\b \x01(\v2\x13.hexr.fsm.v1.SignInR\x06signIn\"u\n" +
+	"\asign_in\x18\b \x01(\v2\x13.hexr.fsm.v1.SignInR\x06signIn\"\xab\x01\n" +
 	"\x06SignIn\x12#\n" +
 	"\remail_domains\x18\x01 \x03(\tR\femailDomains\x12#\n" +
 	"\rclient_secret\x18\x02 \x01(\tR\fclientSecret\x12!\n" +
-	"\fredirect_url\x18\x03 \x01(\tR\vredirectUrl\"k\n" +
+	"\fredirect_url\x18\x03 \x01(\tR\vredirectUrl\x124\n" +
+	"\x16trust_unverified_email\x18\x04 \x01(\bR\x14trustUnverifiedEmail\"k\n" +
 	"\n" +
 	"OIDCKeySet\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12(\n" +

@@ -416,16 +416,17 @@ func (x *BrokerTokenResponse) GetExpiresAt() *timestamppb.Timestamp {
 }
 
 type OIDCIssuer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // kubernetes, github, gitlab, generic or people
-	Audience      string                 `protobuf:"bytes,3,opt,name=audience,proto3" json:"audience,omitempty"`
-	OwnerId       string                 `protobuf:"bytes,4,opt,name=owner_id,json=ownerId,proto3" json:"owner_id,omitempty"`                // github: the repository owner's ID; gitlab: the namespace's ID
-	StaticKeys    bool                   `protobuf:"varint,5,opt,name=static_keys,json=staticKeys,proto3" json:"static_keys,omitempty"`      // the keys came from a file: they don't expire, and keysync can't change them
-	KeySets       []*OIDCKeySet          `protobuf:"bytes,6,rep,name=key_sets,json=keySets,proto3" json:"key_sets,omitempty"`                // one for each issuer URL
-	EmailDomains  []string               `protobuf:"bytes,7,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"` // people: the domains in which a verified email address names a person
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Name                 string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Kind                 string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // kubernetes, github, gitlab, generic or people
+	Audience             string                 `protobuf:"bytes,3,opt,name=audience,proto3" json:"audience,omitempty"`
+	OwnerId              string                 `protobuf:"bytes,4,opt,name=owner_id,json=ownerId,proto3" json:"owner_id,omitempty"`                                           // github: the repository owner's ID; gitlab: the namespace's ID
+	StaticKeys           bool                   `protobuf:"varint,5,opt,name=static_keys,json=staticKeys,proto3" json:"static_keys,omitempty"`                                 // the keys came from a file: they don't expire, and keysync can't change them
+	KeySets              []*OIDCKeySet          `protobuf:"bytes,6,rep,name=key_sets,json=keySets,proto3" json:"key_sets,omitempty"`                                           // one for each issuer URL
+	EmailDomains         []string               `protobuf:"bytes,7,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"`                            // people: the domains in which a verified email address names a person
+	TrustUnverifiedEmail bool                   `protobuf:"varint,8,opt,name=trust_unverified_email,json=trustUnverifiedEmail,proto3" json:"trust_unverified_email,omitempty"` // people: in those domains, an unverified address does too
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *OIDCIssuer) Reset() {
@@ -505,6 +506,13 @@ func (x *OIDCIssuer) GetEmailDomains() []string {
 		return x.EmailDomains
 	}
 	return nil
+}
+
+func (x *OIDCIssuer) GetTrustUnverifiedEmail() bool {
+	if x != nil {
+		return x.TrustUnverifiedEmail
+	}
+	return false
 }
 
 type OIDCKeySet struct {
@@ -880,7 +888,7 @@ const file_api_hexr_v1_auth_proto_rawDesc = "" +
 	"\x13BrokerTokenResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xe1\x01\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x97\x02\n" +
 	"\n" +
 	"OIDCIssuer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -890,7 +898,8 @@ const file_api_hexr_v1_auth_proto_rawDesc = "" +
 	"\vstatic_keys\x18\x05 \x01(\bR\n" +
 	"staticKeys\x12.\n" +
 	"\bkey_sets\x18\x06 \x03(\v2\x13.hexr.v1.OIDCKeySetR\akeySets\x12#\n" +
-	"\remail_domains\x18\a \x03(\tR\femailDomains\"\x7f\n" +
+	"\remail_domains\x18\a \x03(\tR\femailDomains\x124\n" +
+	"\x16trust_unverified_email\x18\b \x01(\bR\x14trustUnverifiedEmail\"\x7f\n" +
 	"\n" +
 	"OIDCKeySet\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12 \n" +

@@ -3,6 +3,7 @@
 package oidc
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -69,6 +70,7 @@ func Verify(st *fsm.State, raw string, now time.Time) (Token, error) {
 		}
 		id += "/" + oidcid.Escape(segment)
 	}
+	id = cmp.Or(keptSubject(st, all, issuer), id)
 	return Token{
 		ID: id, Expires: time.Unix(min(seconds(standard.Expiry), now.Add(24*time.Hour).Unix()), 0),
 		Login: &fsmpb.Login{Issuer: issuer.GetNumber(), Url: standard.Issuer, Thumbprint: key.GetThumbprint(), NotBefore: notBefore * int64(time.Second)},
@@ -93,7 +95,7 @@ func findIssuer(issuers []*fsmpb.OIDCIssuer, standard jwt.Claims, all claims) (*
 		if !slices.Contains(audiences, issuer.GetAudience()) {
 			audiences = append(audiences, issuer.GetAudience())
 		}
-		if len(standard.Audience) != 1 || standard.Audience[0] != issuer.GetAudience() {
+		if !isFor(issuer, standard.Audience, all.text("azp")) {
 			continue
 		}
 		if ownerClaim = kinds[issuer.GetKind()].owner; ownerClaim == "" || all.text(ownerClaim) == issuer.GetOwnerId() {
@@ -104,9 +106,16 @@ func findIssuer(issuers []*fsmpb.OIDCIssuer, standard jwt.Claims, all claims) (*
 	case ownerClaim != "":
 		return nil, refuse("wrong owner: its %s %.32q is not the issuer's --owner-id", ownerClaim, all.text(ownerClaim))
 	case len(audiences) > 0:
-		return nil, refuse("wrong audience: request a token with exactly one audience, from %q", audiences)
+		return nil, refuse("wrong audience: request a token with exactly one audience, from %q; a person's may have more, if its azp is that one", audiences)
 	}
 	return nil, refuse("unknown issuer %.256q: an administrator must run `hexrd oidc add` on a node", standard.Issuer)
+}
+
+// isFor reports whether a token is meant for this cluster. A workload chooses its audiences, and each of them could replay its token,
+// so it must have only one. For people the provider chooses, and azp names the one client that received the token.
+func isFor(issuer *fsmpb.OIDCIssuer, audiences jwt.Audience, azp string) bool {
+	ours := issuer.GetAudience()
+	return audiences.Contains(ours) && (len(audiences) == 1 || issuer.GetKind() == oidcid.People && azp == ours)
 }
 
 // findKey picks one key, so a token costs at most one signature check. OIDC allows a token without a kid if there is only one key.

@@ -125,3 +125,15 @@ func (d *Directory) Remove(ctx context.Context, p oidcid.Person, classes []strin
 	}
 	return removed, nil
 }
+
+// PossibleAliases returns the users who might be the person with this address. The cluster knows a sub:SUBJECT by nothing else,
+// so these are all such users of the person's issuer, or without an issuer of every provider.
+func (d *Directory) PossibleAliases(p oidcid.Person) []*User {
+	aliases := []*User{}
+	for _, u := range d.Users {
+		if p.Claim == "email" && strings.HasPrefix(u.Name, "sub:") && (p.Issuer == "" || p.Issuer == u.Provider) {
+			aliases = append(aliases, u)
+		}
+	}
+	return aliases
+}
