@@ -14,23 +14,37 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-func TestSignIn(t *testing.T) {
-	t.Setenv("HOME", t.TempDir()) // for Chromium
+// company is a world whose cluster is not a dev cluster. Its operator has the context admin.
+type company struct {
+	*world
+	cluster *testcluster.Cluster
+}
+
+func newCompany(t *testing.T) company {
 	c, w := testcluster.Start(t, 3), &world{dir: t.TempDir(), routes: http.NewServeMux()}
 	w.env = append(w.serve(t), "HOME="+w.dir, "PATH="+filepath.Dir(os.Getenv("HEXRD_BIN"))+":"+os.Getenv("PATH"))
 	w.shell(t, "mkdir dev") // where checkForLeaks looks
 	t.Cleanup(func() { w.checkForLeaks(t) })
 	w.secret("eyJ") // any ID token
-	p := w.startProvider(t)
 	testcluster.WriteBundle(t, filepath.Join(w.dir, "cluster.pem"), c.Authority)
-
-	w.shell(t, "hexrd oidc add sso --kind people --client-id people --email-domain acme.test --issuer "+issuer+
-		" --data-dir "+c.Config("n1").DataDir+" --admin-socket "+c.Config("n1").AdminSocket)
 	w.shell(t, "hexrd context add admin --addr "+c.Addr()+" --socket "+c.Socket("/hexr/operator/olga", time.Hour))
-	w.shell(t, "hexrd --context admin oidc sync --once --socket "+c.Socket("/hexr/keysync/sync", time.Hour))
+	return company{w, c}
+}
+
+func (w company) addProvider(t *testing.T, args string) {
+	node := w.cluster.Config("n1")
+	w.shell(t, "hexrd oidc add "+args+" --kind people --email-domain acme.test --data-dir "+node.DataDir+" --admin-socket "+node.AdminSocket)
+	w.shell(t, "hexrd --context admin oidc sync --once --socket "+w.cluster.Socket("/hexr/keysync/sync", time.Hour))
+}
+
+func TestSignIn(t *testing.T) {
+	t.Setenv("HOME", t.TempDir()) // for Chromium
+	w := newCompany(t)
+	p := w.startProvider(t)
+	w.addProvider(t, "sso --client-id people --issuer "+issuer)
 	w.shell(t, "hexrd --context admin user add ann@acme.test --provisioner acme --auditor acme")
 
-	browser, login := w.chromium(t), w.dialogue(t, "hexrd login prod --no-browser --bundle cluster.pem --addr "+c.Addr())
+	browser, login := w.chromium(t), w.dialogue(t, "hexrd login prod --no-browser --bundle cluster.pem --addr "+w.cluster.Addr())
 	login.consent(browser, "button")
 	login.expect(`signed in as ann@acme.test \(auditor/acme, provisioner/acme\).*exit 0`)
 
