@@ -12,10 +12,11 @@ import (
 // checkServiceCertificate warns if a service's command or variables name another certificate than the one that is being installed.
 func (p *plan) checkServiceCertificate(name string) {
 	unit, dir := p.unitOf(name), "/etc/hexrd-"+name
+	again := "hexrd install " + dir + " --name " + name
 	if cert := flagValue(unit["ExecStart"], "--cert"); cert != "" {
-		p.warnOfCertificate(dir, cert, "install "+dir+" again, with a command that has no --cert and --key")
+		p.warnOfCertificate(dir, cert, "on that machine, run `"+again+" -- COMMAND` without --cert and --key")
 	} else if cert, file := p.variable(unit, client.CertFileEnv); cert != "" {
-		p.warnOfCertificate(dir, cert, fmt.Sprintf("remove %s and %s from %s, and install %s again", client.CertFileEnv, client.KeyFileEnv, cmp.Or(file, "your drop-in"), dir))
+		p.warnOfCertificate(dir, cert, fmt.Sprintf("remove %s and %s from %s, and run `%s` on that machine", client.CertFileEnv, client.KeyFileEnv, cmp.Or(file, "your drop-in"), again))
 	}
 }
 
