@@ -10,10 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-const (
-	recentRoots = 512
-	usualRow    = 320 // bytes of an encoded row
-)
+const recentRoots = 512
 
 // auditLog is the part of the audit that is kept in memory: the tree's compact range, the partial tiles at its right edge, the roots
 // after recent entries, and the index of rows.
@@ -21,7 +18,7 @@ type auditLog struct {
 	mu     sync.RWMutex // Apply holds it until an entry is committed and published
 	tree   *audit.Tree
 	edge   audit.Edge
-	tail   [][]byte            // the rows whose leaves are in edge
+	tail   openBlock           // the rows whose leaves are in edge
 	recent map[uint64][32]byte // by size
 	sizes  []uint64            // of recent, ascending
 	index  *index
@@ -42,29 +39,28 @@ func (a *auditLog) append(w *writer, rows []audit.Row) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	stored := len(a.tail) // by earlier entries
+	stored := len(a.tail.rows) // by earlier entries
 	for i := range rows {
-		encoded, err := audit.AppendRow(make([]byte, 0, usualRow), &rows[i])
+		encoded, err := a.tail.add(&rows[i])
 		if err != nil {
 			return err
 		}
-		a.tail = append(a.tail, encoded)
 		if err := a.tree.Append(audit.LeafHash(audit.Entry(encoded)), func(level uint, index uint64, hash []byte) {
 			a.store(w, level, index, hash)
 		}); err != nil {
 			return fmt.Errorf("append to the audit tree: %w", err)
 		}
 		a.index.add(w, &rows[i])
-		if len(a.tail) == audit.TileWidth {
+		if len(a.tail.rows) == audit.TileWidth {
 			first := a.tree.Size() - audit.TileWidth
-			w.Set(tableRows, rowKey(first), w.codec.packer.pack(a.tail))
+			w.Set(tableRows, rowKey(first), a.tail.pack(w.codec.packer))
 			if stored > 0 {
 				w.deleteRange(tableRows, rowKey(first+1), rowKey(a.tree.Size()))
 			}
-			a.tail, stored = nil, 0
+			stored = 0
 		}
 	}
-	if added := a.tail[stored:]; len(added) > 0 {
+	if added := a.tail.rows[stored:]; len(added) > 0 {
 		w.Set(tableRows, rowKey(a.tree.Size()-uint64(len(added))), &storepb.RowBlock{Rows: added})
 	}
 	root, err := a.tree.Root()
@@ -85,7 +81,7 @@ func (a *auditLog) store(w *writer, level uint, index uint64, hash []byte) {
 	if tile == nil {
 		tile = a.edge[id]
 	}
-	flat := make([]byte, 0, audit.TileWidth*32)
+	flat := make([]byte, 0, len(tile)*32)
 	for _, h := range tile {
 		flat = append(flat, h[:]...)
 	}
@@ -204,7 +200,7 @@ func (a *auditLog) rebuildEdge(r reader, blocks *blocks, size uint64) error {
 		if err != nil {
 			return err
 		}
-		a.tail, a.edge[leaves] = append(a.tail, row), append(a.edge[leaves], audit.LeafHash(audit.Entry(row)))
+		a.tail.rows, a.edge[leaves] = append(a.tail.rows, row), append(a.edge[leaves], audit.LeafHash(audit.Entry(row)))
 	}
 	for level := uint(1); size>>(8*level) > 0; level++ {
 		id := audit.TileID{Level: level, Index: size >> (8 * level) / audit.TileWidth}

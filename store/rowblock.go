@@ -5,6 +5,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/store/storepb"
 )
@@ -26,11 +27,6 @@ func newRowPacker() rowPacker {
 	return rowPacker{zip, unzip}
 }
 
-func (p rowPacker) pack(rows [][]byte) *storepb.RowBlock {
-	plain, _ := deterministic.Marshal(&storepb.RowBlock{Rows: rows}) // bytes always encode
-	return &storepb.RowBlock{Packed: p.zip.EncodeAll(plain, nil)}
-}
-
 // rowsOf a block, packed or not.
 func (p rowPacker) rowsOf(block *storepb.RowBlock) ([][]byte, error) {
 	if len(block.GetPacked()) == 0 {
@@ -43,4 +39,30 @@ func (p rowPacker) rowsOf(block *storepb.RowBlock) ([][]byte, error) {
 	var inside storepb.RowBlock
 	err = decode(plain, &inside)
 	return inside.GetRows(), err
+}
+
+// openBlock collects audit rows until they fill a block. Each block reuses the buffers of the one before, so what the methods
+// return is valid only until the next pack.
+type openBlock struct {
+	rows                   [][]byte
+	encoded, plain, packed []byte
+}
+
+// add appends a row, and returns its encoding.
+func (b *openBlock) add(row *audit.Row) ([]byte, error) {
+	all, err := audit.AppendRow(b.encoded, row)
+	if err != nil {
+		return nil, err
+	}
+	added := all[len(b.encoded):]
+	b.rows, b.encoded = append(b.rows, added), all
+	return added, nil
+}
+
+// pack compresses the rows, and starts the next block.
+func (b *openBlock) pack(p rowPacker) *storepb.RowBlock {
+	b.plain, _ = deterministic.MarshalAppend(b.plain[:0], &storepb.RowBlock{Rows: b.rows}) // bytes always encode
+	b.packed = p.zip.EncodeAll(b.plain, b.packed[:0])
+	b.rows, b.encoded = b.rows[:0], b.encoded[:0]
+	return &storepb.RowBlock{Packed: b.packed}
 }
