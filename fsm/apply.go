@@ -14,7 +14,8 @@ type access struct {
 	st      *State
 	a       *fsmpb.Access
 	caller  Caller
-	capture *int // bytes of values that this entry may still return; nil: return none
+	capture *int     // bytes of values that this entry may still return; nil: return none
+	scopes  [3]Scope // room for the result of scopesToSee
 
 	scope   string // for the row
 	version uint64
@@ -35,8 +36,9 @@ func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool
 		most := maxReleased
 		room = &most
 	}
+	x := new(access) // nothing refers to it once an access is decided
 	for _, a := range e.GetAccesses() {
-		x := &access{operation: operationOf(a), t: t, st: st, a: a, capture: room}
+		*x = access{operation: operationOf(a), t: t, st: st, a: a, capture: room}
 		r := x.result()
 		r.Row, r.Time = st.Size, st.Time
 		results = append(results, r)

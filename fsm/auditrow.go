@@ -65,12 +65,7 @@ func id16(b []byte) (id [16]byte) {
 
 // target is what an access names: a path, or a prefix of paths, and a scope.
 func target(a *fsmpb.Access) (path, scope string) {
-	m := a.ProtoReflect()
-	f := m.WhichOneof(opField)
-	if f == nil {
-		return "", ""
-	}
-	op := m.Get(f).Message().Interface()
+	_, op := chosenOp(a)
 	if op, named := op.(interface{ GetPath() string }); named {
 		path = op.GetPath()
 	}

@@ -19,11 +19,13 @@ const (
 // fields: the node must then stop, and never skip the entry.
 func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 	var e fsmpb.Entry
-	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, &e); err != nil {
+	if err := (proto.UnmarshalOptions{DiscardUnknown: st.Level >= maxLevel}).Unmarshal(data, &e); err != nil {
 		return nil, fmt.Errorf("%w: entry does not decode", ErrCorrupt)
 	}
 	needed, known := uint32(0), true
-	if st.Level < maxLevel || proto.Size(&e) != len(data) { // otherwise every field is known and allowed, and the walk is slow
+	if st.Level < maxLevel {
+		needed, known = levelOf(&e)
+	} else if proto.Size(&e) != len(data) { // otherwise every field is known and allowed, and the walk is slow
 		needed, known = levelOf(ReadEntry(data))
 	}
 	if e.GetFormat() != fsmpb.EntryFormat || !known {

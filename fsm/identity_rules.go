@@ -117,8 +117,9 @@ func splitID(s string) []string {
 
 // validID: the SPIFFE ID of a workload, in any trust domain.
 func validID(s string) bool {
-	parts := splitID(s)
-	return len(s) <= MaxID && parts != nil && !isPattern(parts)
+	rest, ok := strings.CutPrefix(s, scheme)
+	trustDomain, path, _ := strings.Cut(rest, "/")
+	return ok && len(s) <= MaxID && validTrustDomain(trustDomain) && validSegments(path)
 }
 
 func isPattern(segments []string) bool { return slices.ContainsFunc(segments, standsForOthers) }

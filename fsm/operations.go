@@ -129,11 +129,27 @@ func operationOf(a *fsmpb.Access) operation {
 	if op := a.GetWrongClass(); op != nil { // no class may ask for it, so nothing has to decide it
 		return operation{audited: audit.Operation(op.GetOperation()), validate: validateWrongClass}
 	}
-	f := a.ProtoReflect().WhichOneof(opField)
-	if f == nil {
-		return operation{}
+	name, _ := chosenOp(a)
+	return operations[name]
+}
+
+// chosenOp returns the name and the message of an access's operation, if it has one. Every node asks several times for each access,
+// so the frequent operations avoid reflection.
+func chosenOp(a *fsmpb.Access) (protoreflect.Name, protoreflect.ProtoMessage) {
+	switch {
+	case a.GetGet() != nil:
+		return "get", a.GetGet()
+	case a.GetPut() != nil:
+		return "put", a.GetPut()
+	case a.GetUse() != nil:
+		return "use", a.GetUse()
 	}
-	return operations[f.Name()]
+	m := a.ProtoReflect()
+	f := m.WhichOneof(opField)
+	if f == nil {
+		return "", nil
+	}
+	return f.Name(), m.Get(f).Message().Interface()
 }
 
 // OperationOf is the audit's name for an access.

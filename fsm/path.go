@@ -9,15 +9,20 @@ type Path string
 
 // ParsePath reads a path, or returns ErrPath.
 func ParsePath(s string) (Path, error) {
-	if s == "" || len(s) > maxPath {
+	if len(s) > maxPath || !validSegments(s) {
 		return "", ErrPath
 	}
-	for segment := range strings.SplitSeq(s, "/") {
+	return Path(s), nil
+}
+
+// validSegments checks the path of a secret or of a SPIFFE ID: one or more segments, separated by slashes.
+func validSegments(path string) bool {
+	for segment := range strings.SplitSeq(path, "/") {
 		if !validIDSegment(segment) {
-			return "", ErrPath
+			return false
 		}
 	}
-	return Path(s), nil
+	return true
 }
 
 // ParsePrefix reads the beginning of a path, which may be empty or end within a

@@ -46,13 +46,16 @@ func (x *access) record(s Scope, path string) *record {
 
 // recordToRead reads a record whose head may list only the current version. Saving it would lose the others, so it must not be saved.
 func (x *access) recordToRead(s Scope, path string) *record {
-	r := &record{scope: s, path: path}
-	if x.t.Get(TableChangeLog, ChangeLogKey(x.t, s.String()), nil) { // else nothing was ever put there, as in the scopes of most processes
-		r.key = recordKey(x.t, s, path)
-		r.head = x.t.Current(r.key)
+	scope := s.String()
+	if !x.t.Get(TableChangeLog, ChangeLogKey(x.t, scope), nil) { // nothing was ever put there, as in the scopes of most processes
+		return noRecord
 	}
-	return r
+	key := x.t.Opaque(domainRecord, scope, path)
+	return &record{key: key, scope: s, path: path, head: x.t.Current(key)}
 }
+
+// noRecord is what recordToRead finds in a scope that was never used. It is shared, and must not be changed.
+var noRecord = &record{}
 
 // recordOf reads a record by its key. It returns nil if there is none.
 func (x *access) recordOf(key []byte) *record { return readRecord(x.t, key, x.st.TrustDomain) }

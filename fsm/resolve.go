@@ -61,7 +61,7 @@ func (x *access) scopesToSee(scope string) ([]Scope, *fsmpb.Result) {
 	if x.caller.Class != ClassAgent {
 		return nil, invalid()
 	}
-	return ReadScopes(x.caller), nil
+	return append(x.scopes[:0], ReadScopes(x.caller)...), nil
 }
 
 // namedScope parses the scope that a caller names, and refuses one that the caller may not see.
