@@ -30,6 +30,7 @@ type sessionTransport struct {
 	calls    *dispatcher
 	peer     func(net.Conn) Peer
 	stopping <-chan struct{}
+	buffers  responseBuffers
 }
 
 func (t *sessionTransport) serve(ctx context.Context, l net.Listener) error {
@@ -47,7 +48,7 @@ func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn, w *work
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &session{
-		calls: t.calls, workers: w, peer: t.peer(conn), ctx: ctx,
+		calls: t.calls, workers: w, buffers: &t.buffers, peer: t.peer(conn), ctx: ctx,
 		conn: frames.New(conn, maxSessionMessage, answerTimeout), unread: &ratelimit.Connection{},
 		running: map[uint64]context.CancelFunc{},
 	}
@@ -75,6 +76,7 @@ func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn, w *work
 type session struct {
 	calls   *dispatcher
 	workers *workers
+	buffers *responseBuffers
 	peer    Peer
 	ctx     context.Context // of its calls
 	conn    *frames.Conn
@@ -205,13 +207,16 @@ func (s *session) cancel(ids []uint64) {
 func (s *session) run(c sessionCall) {
 	defer s.callsDone.Done()
 	defer c.permit.Release()
-	answer := s.answer(c)
+	buffer := s.buffers.get()
+	defer s.buffers.put(buffer) // send copies the answer
+	answer := s.answer(c, buffer)
 	s.unregister(c.in.GetId())
 	c.permit.CountAnswer(s.unread, proto.Size(answer))
 	s.send(answer)
 }
 
-func (s *session) answer(c sessionCall) (answer *hexrv1.Answer) {
+// answer runs a call, and encodes its response into buffer.
+func (s *session) answer(c sessionCall, buffer *[]byte) (answer *hexrv1.Answer) {
 	m := c.method
 	defer func() {
 		if v := recover(); v != nil {
@@ -229,11 +234,10 @@ func (s *session) answer(c sessionCall) (answer *hexrv1.Answer) {
 	if err != nil {
 		return errorAnswer(c.in, err, call)
 	}
-	data, err := proto.Marshal(resp)
-	if err != nil {
+	if *buffer, err = (proto.MarshalOptions{}).MarshalAppend(*buffer, resp); err != nil {
 		return errorAnswer(c.in, errInternal, call)
 	}
-	return &hexrv1.Answer{Id: c.in.GetId(), Result: &hexrv1.Answer_Response{Response: data}}
+	return &hexrv1.Answer{Id: c.in.GetId(), Result: &hexrv1.Answer_Response{Response: *buffer}}
 }
 
 func errorAnswer(in *hexrv1.Call, err error, c *call) *hexrv1.Answer {

@@ -292,7 +292,7 @@ func FuzzSessionCall(f *testing.F) {
 			return
 		}
 		s := &session{calls: calls, peer: peer}
-		a := s.answer(sessionCall{t.Context(), nil, m, &hexrv1.Call{Id: 1, Method: name, Request: request, Traceparent: parent}})
+		a := s.answer(sessionCall{t.Context(), nil, m, &hexrv1.Call{Id: 1, Method: name, Request: request, Traceparent: parent}}, new([]byte))
 		if a.GetId() != 1 || a.GetResult() == nil {
 			t.Fatal("no answer: ", a)
 		}

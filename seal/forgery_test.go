@@ -58,6 +58,16 @@ func FuzzOpenValue(f *testing.F) {
 	})
 }
 
+// TestOpenValueKeepsItsInput checks that decrypting in place never puts the value into the caller's sealed bytes.
+func TestOpenValueKeepsItsInput(t *testing.T) {
+	sealed := golden(t, "value_1")
+	value, err := goldenRing(t).OpenValue(goldenPlace, sealed)
+	checkOpened(t, true, value.Reveal(), err, "a value")
+	if !slices.Equal(sealed, golden(t, "value_1")) {
+		t.Error("opening a value changed its sealed bytes")
+	}
+}
+
 func checkOpened(t *testing.T, genuine bool, got []byte, err error, want string) {
 	t.Helper()
 	switch {

@@ -75,7 +75,8 @@ func (k *Keyring) OpenValue(c ValueContext, sealed []byte) (Plaintext, error) {
 	if err != nil {
 		return Plaintext{}, ErrCorrupt
 	}
-	value, err := box.Open(nil, nil, v.GetCiphertext(), c.ad("hexrd value"))
+	ciphertext := v.GetCiphertext() // decoding made this copy, so the value may overwrite it
+	value, err := box.Open(ciphertext[:0], nil, ciphertext, c.ad("hexrd value"))
 	if err != nil {
 		return Plaintext{}, ErrCorrupt
 	}

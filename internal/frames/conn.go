@@ -52,8 +52,7 @@ func New(conn net.Conn, most int, timeout time.Duration) *Conn {
 // if the connection ended between two messages. After an error, don't read again.
 func (c *Conn) Read(m proto.Message) error {
 	err := protodelim.UnmarshalOptions{MaxSize: int64(c.most)}.UnmarshalFrom(c.in, m)
-	var large *protodelim.SizeTooLargeError
-	if errors.As(err, &large) {
+	if _, large := errors.AsType[*protodelim.SizeTooLargeError](err); large {
 		return ErrTooLarge
 	}
 	return err
