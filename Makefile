@@ -280,6 +280,10 @@ bench-tables: build
 bench: bench-tables ## Measure the standard table into docs/performance.md and OUT (FULL=1: the large store)
 	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
 
+.PHONY: bench-release
+bench-release: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure gets and puts beside those of 0.3.0, into docs/performance.md
+	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-release.json
+
 .PHONY: bench-etcd
 bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
