@@ -28,6 +28,11 @@ func TestMostLabels(t *testing.T) {
 // TestUnknownFields: a field that this version does not know is seen wherever it stands in
 // an entry, or a node would decide otherwise than newer ones.
 func TestUnknownFields(t *testing.T) {
+	t.Run("newest level", func(t *testing.T) { testUnknownFields(t, fsm.MaxLevel()) })
+	t.Run("lower level", func(t *testing.T) { testUnknownFields(t, fsm.MaxLevel()-1) })
+}
+
+func testUnknownFields(t *testing.T, level uint32) {
 	unknown := protowire.AppendVarint(protowire.AppendTag(nil, 9999, protowire.VarintType), 1)
 	b := newCluster(t)
 	id := b.Keys.ClusterID()
@@ -42,7 +47,9 @@ func TestUnknownFields(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = fsm.Decode(data, b.State())
+		st := *b.State()
+		st.Level = level
+		_, err = fsm.Decode(data, &st)
 		return err
 	}
 	if err := decode(entry); err != nil {
