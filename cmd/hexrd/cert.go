@@ -76,7 +76,9 @@ func (c firstCertificates) plan(f *certFlags, domain string) (p certdir.Plan, er
 const replaceCASteps = `Finish each step on all nodes, services and clients before you start the next:
   1. Copy only the new ca.pem, which has both CAs.
   2. Copy the new cert.pem and key.pem.
-  3. Run ` + "`hexrd cert renew --drop-old-ca`" + ` in the new directory, and copy ca.pem again.`
+  3. Run ` + "`hexrd cert renew --drop-old-ca`" + ` in the new directory, and copy ca.pem again.
+For hosts of "hexrd install --ssh", step 1 is to copy the new ca.pem into each old NAME directory and
+install that again. Step 2 is "hexrd cert renew" in the new directory. Renewals do their own copying.`
 
 func newCertInitCommand(f *certFlags) *cobra.Command {
 	var first firstCertificates
@@ -84,8 +86,8 @@ func newCertInitCommand(f *certFlags) *cobra.Command {
 		Use: "init {TRUST-DOMAIN | --from OLD}", Short: "Create a CA, and the files of the first nodes and the first operator", Args: cobra.MaximumNArgs(1),
 		Long: `Create a CA that is valid for ten years, and a directory for each node and for the operator.
 
-A node's directory has its certificate, config file and join token. Copy it to its machine,
-and run "hexrd install" there. Once all nodes run, run ` + "`hexrd init --from DIR`" + `.
+A node's directory has its certificate, config file and join token. Put it on its machine with
+"hexrd install NODE --ssh HOST". Once all nodes run, run ` + "`hexrd init --from DIR`" + `.
 A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.
 
 --from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.
@@ -212,13 +214,28 @@ func showCertificates(cmd *cobra.Command, certs []certdir.Certificate) error {
 	if len(certs) == 0 {
 		return nil
 	}
-	t := outputOf(cmd).table("DIRECTORY\tSPIFFE-ID\tEXPIRES\tISSUED")
-	for _, c := range certs {
+	type row struct {
+		certdir.Certificate
+		Host string `json:"host,omitempty"`
+	}
+	rows, hostColumn := make([]row, len(certs)), ""
+	for i, c := range certs {
+		record, _ := c.Record() // a renewal reports a damaged one
+		if rows[i] = (row{c, record.Host}); record.Host != "" {
+			hostColumn = "\tHOST"
+		}
+	}
+	t := outputOf(cmd).table("DIRECTORY\tSPIFFE-ID\tEXPIRES\tISSUED" + hostColumn)
+	for _, c := range rows {
 		expires := local(c.ExpiresAt)
 		if time.Now().After(c.ExpiresAt) {
 			expires += " (expired)"
 		}
-		t.row(c, c.Dir, c.ID, expires, issueTimeText(c.IssuedAt))
+		columns := []any{c.Dir, c.ID, expires, issueTimeText(c.IssuedAt)}
+		if hostColumn != "" {
+			columns = append(columns, cmp.Or(c.Host, "-"))
+		}
+		t.row(c, columns...)
 	}
 	return t.end()
 }

@@ -101,7 +101,7 @@ func addCommands(root *cobra.Command) {
 		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newInstallCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
-	root.AddCommand(newVersionCommand(), newPauseCommand())
+	root.AddCommand(newVersionCommand(), newPauseCommand(), newReceiveInstallCommand())
 	addDeprecated(root)
 }
 

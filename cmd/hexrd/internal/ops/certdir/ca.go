@@ -3,6 +3,8 @@
 //	ca.pem, ca.key
 //	NAME/cert.pem, key.pem, ca.pem    one directory for each identity
 //	NAME/hexrd.yaml, join-token       only for nodes
+//	NAME/installed.yaml               after `hexrd install --ssh`, instead of key.pem
+//	operators.json                    the operators that a renewal expects
 package certdir
 
 import (
@@ -34,6 +36,9 @@ const (
 	KeyFile    = "key.pem"
 	configFile = "hexrd.yaml"
 	tokenFile  = "join-token"
+
+	RecordFile    = "installed.yaml"
+	OperatorsFile = "operators.json"
 )
 
 const (
@@ -89,6 +94,12 @@ func Create(dir, keyFile string, p Plan) ([]Certificate, error) {
 		return nil, err
 	}
 	return ca.Issue(p.Requests...)
+}
+
+// IsCADir reports whether a directory has a CA's bundle.
+func IsCADir(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, BundleFile))
+	return err == nil
 }
 
 // Open reads the CA of a directory.

@@ -82,6 +82,9 @@ type Certificate struct {
 	leaf   *x509.Certificate
 }
 
+// IsNode reports whether the certificate belongs to a node.
+func (c Certificate) IsNode() bool { return c.caller.Class == fsm.ClassNode }
+
 // Issue writes a new directory for each request.
 func (ca *CA) Issue(requests ...Request) ([]Certificate, error) {
 	var issued []Certificate
@@ -148,13 +151,16 @@ func write(dir string, files map[string][]byte) (Certificate, error) {
 	return read(dir)
 }
 
-// List reads the named certificates, or all if there are no names.
+// List reads the named certificates, or all if there are no names. A name is a subdirectory, or an absolute path.
 func List(dir string, names ...string) (certs []Certificate, err error) {
 	if len(names) == 0 {
 		names = holding(dir, CertFile)
 	}
 	for _, name := range names {
-		cert, err := read(filepath.Join(dir, name))
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(dir, name)
+		}
+		cert, err := read(name)
 		if err != nil {
 			return nil, err
 		}

@@ -83,7 +83,7 @@ func (c Certificate) request(td spiffeid.TrustDomain, dir string, ttl time.Durat
 	if err := errors.Join(fromErr, toErr); err != nil {
 		return r, err
 	}
-	for _, name := range []string{configFile, tokenFile} {
+	for _, name := range []string{configFile, tokenFile, RecordFile} {
 		data, err := textfile.ReadRegular(filepath.Join(from, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

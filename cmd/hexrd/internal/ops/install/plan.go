@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
@@ -34,6 +35,8 @@ const (
 	configFile = "hexrd.yaml"
 	tokenFile  = "join-token"
 )
+
+var nodeFiles = []string{certdir.CertFile, certdir.KeyFile, certdir.BundleFile, configFile, tokenFile}
 
 //go:embed *.service
 var units embed.FS
@@ -55,12 +58,25 @@ func Plan(c Config) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{Config: c, src: src, written: map[string][]byte{}}
-	switch class, _, _ := strings.Cut(certdir.ClassOf(src.id), "/"); class {
+	return newPlan(c, src).unit()
+}
+
+func newPlan(c Config, src source) *plan {
+	return &plan{Config: c, src: src, written: map[string][]byte{}}
+}
+
+func classOf(id spiffeid.ID) string {
+	class, _, _ := strings.Cut(certdir.ClassOf(id), "/")
+	return class
+}
+
+// unit plans a node or a service.
+func (p *plan) unit() (_ []Step, err error) {
+	switch classOf(p.src.id) {
 	case "node":
 		err = p.node()
 	case "agent":
-		err = errors.New("this is an agent's certificate: pass its directory to `hexrd run --identity`")
+		err = errors.New("this is an agent's certificate: pass its directory to `hexrd run --identity`, or put it on another machine with --ssh")
 	default:
 		err = p.service()
 	}
@@ -79,9 +95,7 @@ func (p *plan) node() error {
 		return errors.New("a node takes no --name and no command: its settings are in " + configFile)
 	}
 	// A node that ran in this directory has left its unseal key there, which must not replace the installed node's.
-	unwanted := func(name string) bool {
-		return !slices.Contains([]string{certdir.CertFile, certdir.KeyFile, certdir.BundleFile, configFile, tokenFile}, name)
-	}
+	unwanted := func(name string) bool { return !slices.Contains(nodeFiles, name) }
 	maps.DeleteFunc(p.src.files, func(name string, _ []byte) bool { return unwanted(name) })
 	maps.DeleteFunc(p.src.unread, func(name string, _ error) bool { return unwanted(name) })
 	switch config := parseNodeConfig(p.src.files[configFile]); {

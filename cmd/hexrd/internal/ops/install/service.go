@@ -41,7 +41,7 @@ func (p *plan) service() error {
 		return err
 	}
 	unit := "hexrd@" + name + ".service"
-	dropIn := func(subject string) string { return path.Join(unitDir, unit+".d", "10-"+subject+".conf") }
+	dropIn := func(subject string) string { return dropInOf(name, subject) }
 	set := func(subject, lines string) {
 		p.put(file{dropIn(subject), []byte("# Written by hexrd install.\n[Service]\n" + lines + "\n"), "root", 0o644})
 	}
@@ -76,6 +76,10 @@ func (p *plan) service() error {
 	p.launch(verb, unit)
 	p.checkServiceCertificate(name)
 	return nil
+}
+
+func dropInOf(service, subject string) string {
+	return path.Join(unitDir, "hexrd@"+service+".service.d", "10-"+subject+".conf")
 }
 
 var errNoCommand = errors.New("give the service's command after --: backup run, broker, oidc sync, audit archive, audit ship or audit witness, each with its flags")

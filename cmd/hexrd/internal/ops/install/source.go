@@ -30,6 +30,7 @@ func readSource(dir string) (s source, err error) {
 	if s.contents, err = readFiles(dir); err != nil {
 		return s, err
 	}
+	delete(s.files, certdir.RecordFile)
 	if s.id, err = idIn(dir); err != nil {
 		return s, fmt.Errorf("%w: name the directory of one node or service, as `hexrd cert` wrote it", err)
 	}

@@ -27,6 +27,20 @@ type Step struct {
 	Do   func(context.Context) error `json:"-"`
 }
 
+// Run shows each step, and then takes it unless this is a dry run.
+func Run(ctx context.Context, steps []Step, dryRun bool, show func(Step) error) error {
+	for _, step := range steps {
+		err := show(step)
+		if err == nil && !dryRun {
+			err = step.Do(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", step.What, err)
+		}
+	}
+	return nil
+}
+
 // CheckMachine fails if this process could not carry out a plan.
 func CheckMachine() error {
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
