@@ -1,7 +1,14 @@
 test-slow: test-machines
 
 .PHONY: test-machines
-test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed ## Follow docs/machines.md on five containers with systemd (needs root and Debian)
-	command -v systemd-nspawn || { apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container; }
-	PATH=$(TOOLS):$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness \
+test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md on five containers with systemd and sshd (needs root and Debian 12)
+	command -v systemd-nspawn && command -v ssh || { apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container openssh-client; }
+	PATH=$(TOOLS):$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness SSHD=$(TOOLS)/sshd \
 		$(BOUND) unshare --net --mount --pid --fork --mount-proc $(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/machines
+
+# Only the containers unpack these, so no sshd starts on this machine.
+$(TOOLS)/sshd/installed: DEBS = openssh-server libwrap0 libnsl2 sudo
+$(TOOLS)/sshd/installed:
+	rm -rf $(@D) && mkdir -p $(@D)
+	cd $(@D) && { apt-get download -q $(DEBS) || { apt-get update -q && apt-get download -q $(DEBS); }; }
+	touch $@

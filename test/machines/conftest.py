@@ -1,4 +1,4 @@
-"""Five containers with systemd on one bridge. `make test-machines` provides the network and mount namespaces."""
+"""Five containers with systemd and sshd on one bridge. `make test-machines` provides the network and mount namespaces."""
 
 import os
 import sys
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from nodes import temporary_shell
+from shell import Shell
 
 HERE = Path(__file__).parent
 MACHINES = {name: f"10.0.0.{i}" for i, name in enumerate(("node1", "node2", "node3", "node4", "apps"), start=2)}
@@ -21,20 +22,44 @@ def sh():
         sh.env |= {"PATH": f"{HERE}:{sh.env['PATH']}", "VENV": sys.prefix, "PYTHON_BASE": sys.base_prefix}
         sh.env |= {"CGROUPS": " ".join(map(str, cgroups)), "REAL_KEY": "sk-proj-Zq8vT3mN7xK2pL9wR4yB6cD1fG5hJ0aS"}
         start_network(sh)
+        set_up_ssh(sh)
         try:
-            for name, address in MACHINES.items():
-                sh.start(name, f"boot.sh {name} {address}")
-                sh.wait_for(f"ssh root@{name} systemctl is-active basic.target")
+            for name in MACHINES:
+                boot(sh, name)
             yield sh
         finally:
             for name in MACHINES.keys() & sh.running.keys():
                 print(sh.attempt(f"ssh root@{name} journalctl -o cat -n 15 -u 'hexrd\\*'").stdout)
-                sh.attempt(f"ssh root@{name} systemctl poweroff --force")
-                sh.running[name].wait()
+                power_off(sh, name)
             for cgroup in cgroups:
                 for directory, _, _ in os.walk(cgroup, topdown=False):
                     with suppress(OSError):
                         os.rmdir(directory)
+
+
+def boot(sh: Shell, name: str) -> None:
+    sh.start(name, f"boot.sh {name} {MACHINES[name]}")
+    sh.wait_for(f"ssh-keyscan -t ed25519 {name} | grep ssh-ed25519")
+
+
+def power_off(sh: Shell, name: str) -> None:
+    """Kills the container's systemd, and with it all its processes."""
+    sh.attempt(f"kill -KILL $(pgrep --parent {sh.running[name].pid})")
+    sh.running[name].wait()
+
+
+def destroy(sh: Shell, name: str) -> None:
+    power_off(sh, name)
+    sh.kill(name)
+    sh(f"ip link delete {name} && ip netns delete {name} && rm -r machines/{name}")
+
+
+def set_up_ssh(sh: Shell) -> None:
+    """ssh ignores $HOME, so this namespace gets a passwd that keeps it from the real user's keys and settings."""
+    sh.env["SSHD"] = os.environ["SSHD"]
+    sh('echo "root:x:0:0::$HOME:/bin/sh" > passwd && mount --bind passwd /etc/passwd && mount -t tmpfs ssh /etc/ssh')
+    sh("mkdir .ssh && ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
+    (sh.directory / ".ssh/config").write_text("BatchMode yes\nStrictHostKeyChecking accept-new\n")
 
 
 def own_cgroups():

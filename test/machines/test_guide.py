@@ -2,17 +2,27 @@
 
 import re
 import shlex
+import time
 from pathlib import Path
 
-GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text().replace("/media/offline", "offline")
+from conftest import boot, destroy
+
+GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text().replace("/media/offline", "$HOME/offline")
 BUCKETS = {"backups": "/var/lib/hexrd-backup/", "audit": "/var/lib/hexrd-archive/"}
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
 DENIED = 4
+CA_KEY = "--ca-key $HOME/offline/ca.key"
+INSTALLED = (
+    {f"node{n}": f"machines/node{n}/etc/hexrd" for n in range(1, 5)}
+    | {service: f"machines/node1/etc/hexrd-{service}" for service in ("backup", "archive", "keysync")}
+    | {"broker": "machines/apps/etc/hexrd-broker"}
+    | {role: f"machines/apps/home/crew/{role}" for role in ("researcher", "writer")}
+)
 
 
 def commands(heading):
     section = GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"^    (.+)", re.sub(r"s3://acme-(\w+)/[^']*", lambda m: BUCKETS[m[1]], section), re.MULTILINE)
+    return re.findall(r"^    (.+)", re.sub(r"s3://acme-(\w+)/[^'\s]*", lambda m: BUCKETS[m[1]], section), re.MULTILINE)
 
 
 def follow(sh, heading, who=""):
@@ -25,8 +35,15 @@ def assert_the_agent_worked(output):
     assert re.fullmatch(r"80 \S*hexr~\S+", key)
 
 
+def assert_all_are_installed(sh, ca="."):
+    for name, installed in INSTALLED.items():
+        sh(
+            f"cmp {ca}/{name}/cert.pem {installed}/cert.pem && cmp {ca}/ca.pem {installed}/ca.pem && ! ls {ca}/{name}/key.pem"
+        )
+
+
 def test_cluster_and_services(sh):
-    sh('ln -s "$(command -v hexrd)" . && mkdir offline')
+    sh("mkdir offline")
     follow(sh, "Start the cluster")
     sh.env["HEXR_CONTEXT"] = "prod"
     assert re.search("archive +none", sh("hexrd status"))
@@ -36,28 +53,31 @@ def test_cluster_and_services(sh):
 
 
 def test_changing_a_service(sh):
-    install = "ssh root@apps hexrd install /etc/hexrd-broker"
+    install = "hexrd install broker --ssh root@apps"
     assert "unknown flag" in sh(f"{install} -- broker --privat x", code=2)
-    assert "journalctl -u hexrd@broker" in sh(f"{install} -- broker --private " + shlex.quote("'%i ${USER}'"), code=1)
+    assert "journalctl -u hexrd@broker" in sh(install + " -- broker --private '%i ${USER}'", code=1)
+    assert "private" not in sh("cat broker/installed.yaml")
     sh.wait_for("ssh root@apps journalctl -u hexrd@broker | grep -F '%i ${USER}'")
     assert "command.conf" in sh(f"{install} --dry-run -- broker")
     sh("ssh root@apps systemctl cat hexrd@broker | grep -e --private")
-    sh("ssh root@apps 'echo HEXRD_PRIVATE=10.0.0.1/32 > /etc/hexrd-broker/env'")
-    sh(f"{install} -- broker")
+    sh(f"echo HEXRD_PRIVATE=10.0.0.1/32 > broker/env && {install} -- broker && rm broker/env")
+    sh("ssh root@apps hexrd install /etc/hexrd-broker -- broker")
 
 
 def test_a_service_keeps_its_credentials_private(sh):
     install = "ssh root@apps hexrd install /etc/hexrd-broker"
     sh("ssh root@apps ln -s /etc/shadow /etc/hexrd-broker/link")
     assert "owner can't read" in sh(f"{install} --name copy -- broker", code=2)
-    sh(f"{install} -- broker --upstream-proxy http://ann:hunter2@apps:3128")
+    sh("hexrd install broker --ssh root@apps -- broker --upstream-proxy http://ann:hunter2@apps:3128")
+    assert "hunter2" not in sh("cat broker/*")
+    assert "login was not recorded" in sh("hexrd install broker --ssh root@node2 --replace", code=2)
     process = "/proc/$(systemctl show --value -p MainPID hexrd@broker)"
     assert "HEXRD_UPSTREAM_PROXY=http://ann:hunter2@apps:3128" in sh(f"ssh root@apps 'cat {process}/environ'").split("\0")
     readable = "$(find /etc/systemd/system -type f -perm -o=r)"
     assert "hunter2" not in sh(f"ssh root@apps 'systemctl show hexrd@broker; cat {process}/cmdline {readable}'")
     with (sh.directory / "machines/apps/etc/hexrd-broker/env").open("a") as env:
         env.write("export TOKEN='hunter2\nexport B=$HOME'\n")
-    sh(f"{install} -- broker")
+    sh("hexrd install broker --ssh root@apps -- broker")
     environment = sh(f"ssh root@apps 'cat {process}/environ'")
     assert "HEXRD_UPSTREAM_PROXY" not in environment
     assert "TOKEN=hunter2\nexport B=$HOME" in environment.split("\0")
@@ -89,21 +109,26 @@ def test_a_fourth_node_and_no_keys_left(sh):
     follow(sh, "Add a node")
     sh.wait_for("hexrd status | grep 'more of 4'")
     assert "WARNING" not in follow(sh, "Finish")
-    assert sh("ls */key.pem; find machines/*/root -name key.pem") == "admin/key.pem\n"
+    assert sh("ls */key.pem; find machines/*/root -type f") == "admin/key.pem\n"
 
 
 def test_renewal(sh):
-    node = "ssh root@node1 'systemctl show -p MainPID hexrd && sha256sum /etc/hexrd/wrapper.key'"
-    before = sh(node)
-    follow(sh, "Renew")
+    unchanged = "ssh root@node1 systemctl show -p MainPID hexrd && sha256sum machines/*/etc/hexrd/wrapper.key "
+    unchanged += " ".join(f"{installed}/key.pem" for installed in INSTALLED.values())
+    before, certificates = sh(unchanged), set(sh("sha256sum */cert.pem").splitlines())
+    sh("mv admin offline")
+    advice = re.search("hexrd cert renew /PATH/TO/admin.*", follow(sh, "Renew"))[0]
+    sh(advice.replace("/PATH/TO", "$HOME/offline") + " && mv offline/admin .")
+    assert certificates.isdisjoint(sh("sha256sum */cert.pem").splitlines())
+    assert_all_are_installed(sh)
     sh.wait_for("ssh root@node1 journalctl -u hexrd | grep 'identity files reloaded'")
-    sh("cmp backup/cert.pem machines/node1/etc/hexrd-backup/cert.pem")
-    assert sh(node) == before
+    assert sh(unchanged) == before
 
 
 def test_another_key_needs_replace_and_can_be_undone(sh):
     files = "ssh root@node2 'sha256sum /etc/hexrd/*'"
     before = sh(files)
+    sh("ssh root@node2 rm -r /etc/hexrd.replaced")
     sh("mkdir other && cd other && hexrd cert init prod.example --nodes node2 --operator x && scp -r node2 root@node2:")
     assert "another CA" in sh("ssh root@node2 hexrd install node2", code=2)
     assert sh(files) == before
@@ -115,11 +140,43 @@ def test_another_key_needs_replace_and_can_be_undone(sh):
     assert "is older" in sh("ssh root@node1 'hexrd install /etc/hexrd.replaced/hexrd-backup-*'", code=2)
 
 
+def test_node1_dies_and_is_replaced(sh):
+    settings = "cat machines/node1/etc/systemd/system/hexrd@*.d/10-command.conf"
+    before = sh(settings)
+    destroy(sh, "node1")
+    report = sh(f"hexrd cert renew {CA_KEY}", code=1)
+    assert re.findall(r"(\w+) on root@node1: ssh could not reach", report) == ["archive", "backup", "keysync", "node1"]
+    boot(sh, "node1")
+    assert "Host key verification failed" in sh(f"hexrd install --ssh root@node1 {CA_KEY}", code=1)
+    follow(sh, "Replace a dead machine")
+    sh.wait_for("ssh root@node1 test -e /var/lib/hexrd/join-peers && hexrd status | grep '1 more of 4'")
+    sh("hexrd settings get --addr node1:7443")
+    assert sh(settings) == before
+    assert_all_are_installed(sh)
+    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
+
+
+def test_a_renewal_says_how_to_restore_a_deleted_directory(sh):
+    sh("ssh crew@apps rm -r writer")
+    sh(re.search("`(hexrd install .*)`", sh(f"hexrd cert renew writer {CA_KEY}", code=1))[1])
+    assert_all_are_installed(sh)
+
+
+def test_a_copied_directory_is_taken_over_with_sudo(sh):
+    follow(sh, "Copy directories yourself")
+    same_key = "cmp -s copied.key machines/node2/etc/hexrd-keysync/key.pem"
+    sh(f"cp keysync2/key.pem copied.key && {same_key}")
+    assert "sudo without a password" in sh(f"hexrd install keysync2 --ssh crew@node2 {CA_KEY}", code=1)
+    sh(f"hexrd install keysync2 --ssh ops@node2 {CA_KEY} -- oidc sync && ! {same_key}")
+    sh("hexrd cert list | grep '^keysync2 .* ops@node2$'")
+    sh("ssh root@node2 systemctl disable --now hexrd@keysync && rm -r keysync2")
+
+
 def test_a_broker_is_renewed_without_a_restart(sh):
     broker = "ssh root@apps systemctl show -p MainPID hexrd@broker"
     before = sh(broker)
     revoke = re.search(r"hexrd block [^`\n]+", sh("hexrd cert renew --new-key broker --ca-key offline/ca.key 2>&1"))[0]
-    sh(f"scp -r broker root@apps: && ssh root@apps 'hexrd install broker && rm -r broker' && {revoke}")
+    sh(revoke)
     assert_the_agent_worked(sh(commands("Run an agent")[-1]))
     assert sh(broker) == before
 
@@ -132,6 +189,18 @@ def test_a_busy_broker_restarts(sh):
     sh.expect("busy", "no errors", send="stop")
 
 
+def test_a_looping_agent_is_stopped(sh):
+    sh('cd "$HERE" && scp loop.py crew@apps:')
+    follow(sh, "Stop a looping agent", ANN)
+    day = time.gmtime().tm_yday
+    output = sh(commands("Run an agent")[-1].replace("--identity writer ", "").replace("crew.py", "loop.py"))
+    answers, status, refusal = output.split(maxsplit=2)
+    assert answers == "500" or time.gmtime().tm_yday != day  # the count starts again at midnight
+    assert status == "403"
+    assert "LIMIT_REACHED" in refusal
+    sh(ANN + "hexrd --context prod limit OPENAI_API_KEY --agent acme/crew --lift")
+
+
 def test_the_colleague_is_removed(sh):
     follow(sh, "Remove a colleague")
     sh(ANN + "printf x | hexrd --context prod put other --agent acme/crew", code=DENIED)
@@ -142,4 +211,13 @@ def test_a_lost_certificate(sh):
     sh(f"cp -r machines/apps/home/crew/writer ann && {thief}")
     sh(re.search(r"hexrd block [^`\n]+", follow(sh, "Replace a lost certificate"))[0])
     assert "revoked" in sh(thief, code=DENIED)
+    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
+
+
+def test_the_ca_is_replaced(sh):
+    old = sh("cat ca.pem")
+    follow(sh, "Replace the CA")
+    assert old not in sh("cat new-ca/ca.pem")
+    assert_all_are_installed(sh, "new-ca")
+    sh.wait_for("hexrd status | grep '1 more of 4'")
     assert_the_agent_worked(sh(commands("Run an agent")[-1]))
