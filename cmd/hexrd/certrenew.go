@@ -63,7 +63,7 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 			err = showCertificates(cmd, sent.Certificates)
 			usedSSH := !noSSH && len(sent.Unrecorded) < len(renewed)
 			if usedSSH && len(sent.Unrecorded) > 0 {
-				cmd.PrintErrf("No host is recorded for %s: if they are used on another machine, copy their new files there.\n", strings.Join(sent.Unrecorded, ", "))
+				cmd.PrintErrf("No host is recorded for %s: copy the new files to any other machine that uses them.\n", strings.Join(sent.Unrecorded, ", "))
 			}
 			if usedSSH && len(args) == 0 {
 				err = errors.Join(err, sayAbsentOperators(cmd, f))

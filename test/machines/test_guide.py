@@ -216,7 +216,8 @@ def test_a_lost_certificate(sh):
 
 def test_the_ca_is_replaced(sh):
     old = sh("cat ca.pem")
-    follow(sh, "Replace the CA")
+    for command in commands("Replace the CA"):  # each gets its own time limit
+        sh(f"bash -ec {shlex.quote(command)}")
     assert old not in sh("cat new-ca/ca.pem")
     assert_all_are_installed(sh, "new-ca")
     sh.wait_for("hexrd status | grep '1 more of 4'")
