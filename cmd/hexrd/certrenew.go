@@ -55,6 +55,10 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 				return exit.Usagef("%s contains no NAME/%s to renew", f.dir, certdir.CertFile)
 			}
 			sent := remote.Renewal{Certificates: renewed}
+			if r.Advertise != "" { // on the recorded host, an installation might start the node's old copy
+				noSSH = true
+				cmd.PrintErrf("Copy the certificate to the node's new machine, or run `hexrd install %s --ssh HOST`.\n", shell.Word(renewed[0].Dir))
+			}
 			if !noSSH {
 				ctx, stop := untilSignal(cmd)
 				defer stop()

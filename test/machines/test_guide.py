@@ -162,6 +162,13 @@ def test_a_renewal_says_how_to_restore_a_deleted_directory(sh):
     assert_all_are_installed(sh)
 
 
+def test_a_moved_node_is_not_renewed_on_its_old_host(sh):
+    advice = re.search("`(hexrd install .*)`", sh(f"hexrd cert renew node3 --advertise node3 {CA_KEY} 2>&1"))[1]
+    sh(f"! cmp node3/cert.pem {INSTALLED['node3']}/cert.pem")
+    sh(advice.replace("HOST", "root@node3"))
+    assert_all_are_installed(sh)
+
+
 def test_a_copied_directory_is_taken_over_with_sudo(sh):
     follow(sh, "Copy directories yourself")
     same_key = "cmp -s copied.key machines/node2/etc/hexrd-keysync/key.pem"
