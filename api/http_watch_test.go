@@ -14,6 +14,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // sse reads server-sent events.
@@ -127,14 +128,19 @@ func TestWatchOverHTTP(t *testing.T) {
 // and shows nothing later.
 func TestWatchEndsWithTheSVID(t *testing.T) {
 	t.Parallel()
-	node := startNode(t)
-	svid := node.SVID("/agent/acme/bot/main", 4*time.Second)
+	testpace.Retry(t, watchUntilTheSVIDExpires)
+}
+
+func watchUntilTheSVIDExpires(t *testpace.Try) {
+	node := &runningNode{testcluster.Start(t.T, 1), t}
+	svid := node.SVID("/agent/acme/bot/main", t.Lifetime(4*time.Second))
 	s := node.sse(testcluster.HTTPWith(node.TLSWith([]tls.Certificate{testcluster.Certificate(svid)})), "/v1/watch")
 	bot := node.Client("/agent/acme/bot/main")
 	node.put(bot, "k", "")
 	if e, err := s.change(); err != nil || e.data["path"] != "k" {
 		t.Fatal(e, err)
 	}
+	t.Ready()
 	puts, stop := context.WithCancel(t.Context())
 	defer stop()
 	go func() {

@@ -10,7 +10,7 @@ import (
 // runningNode is a node, with the test that calls it.
 type runningNode struct {
 	*testcluster.Cluster
-	t *testing.T
+	t testing.TB
 }
 
 func startNode(t *testing.T, configure ...func(id string, c *server.Config)) *runningNode {

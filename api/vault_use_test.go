@@ -52,7 +52,7 @@ func completion(token string) *hexrv1.UseRequest {
 }
 
 // refused wants an error with that reason.
-func refused(t *testing.T, what string, err error, reason string) {
+func refused(t testing.TB, what string, err error, reason string) {
 	t.Helper()
 	var e *client.Error
 	if !errors.As(err, &e) || e.Reason != reason {

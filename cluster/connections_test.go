@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc/connectivity"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // dialStream opens a raft stream to a new listener.
-func dialStream(t *testing.T, server, own *plainTLS, adm *members, limits Limits) net.Conn {
+func dialStream(t testing.TB, server, own *plainTLS, adm *members, limits Limits) net.Conn {
 	t.Helper()
 	l := listen(t, server, newMembers("n2"), Limits{})
 	streams := NewStreamLayer(listen(t, own, adm, limits), notMoved)
@@ -25,9 +27,12 @@ func dialStream(t *testing.T, server, own *plainTLS, adm *members, limits Limits
 }
 
 func TestDialledConnectionEndsWithTheSVID(t *testing.T) {
-	conn := dialStream(t, newTLS("node/n1", 2*time.Second), newTLS("node/n2", longLived), newMembers("n1"), Limits{})
-	t.Parallel() // only now: the handshake must finish before the SVID expires
-	gone(t, conn, "the server's SVID has ended")
+	t.Parallel()
+	testpace.Retry(t, func(t *testpace.Try) {
+		conn := dialStream(t, newTLS("node/n1", t.Lifetime(3*time.Second)), newTLS("node/n2", longLived), newMembers("n1"), Limits{})
+		t.Ready()
+		gone(t, conn, "the server's SVID has ended")
+	})
 }
 
 func TestConnectionOfCallsEndsWithTheBundle(t *testing.T) {

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 var (
@@ -181,7 +183,7 @@ func (m *members) change(do func()) {
 	m.changed = make(chan struct{})
 }
 
-func listen(t *testing.T, id *plainTLS, adm Admission, limits Limits) *Listener {
+func listen(t testing.TB, id *plainTLS, adm Admission, limits Limits) *Listener {
 	t.Helper()
 	l, err := Listen(t.Context(), Config{
 		Bind: "127.0.0.1:0", Advertise: "127.0.0.1:1", TLS: id, Admission: adm, Introduction: introduced(testID), Limits: limits,
@@ -193,7 +195,7 @@ func listen(t *testing.T, id *plainTLS, adm Admission, limits Limits) *Listener 
 	return l
 }
 
-func dialTLS(t *testing.T, l *Listener, as *plainTLS, alpn ...string) (*tls.Conn, error) {
+func dialTLS(t testing.TB, l *Listener, as *plainTLS, alpn ...string) (*tls.Conn, error) {
 	t.Helper()
 	cfg := as.Client("", alpn...)
 	if as == nobody {
@@ -210,7 +212,7 @@ func dialTLS(t *testing.T, l *Listener, as *plainTLS, alpn ...string) (*tls.Conn
 var nobody = newTLS("nobody", longLived)
 
 // gone waits until the other side has closed.
-func gone(t *testing.T, c net.Conn, why string) {
+func gone(t testing.TB, c net.Conn, why string) {
 	t.Helper()
 	_, err := c.Read(make([]byte, 1))
 	var timeout net.Error
@@ -307,7 +309,7 @@ func TestRaftStreams(t *testing.T) {
 }
 
 // openGRPC returns a connection that the listener has accepted.
-func openGRPC(t *testing.T, l *Listener, as *plainTLS) net.Conn {
+func openGRPC(t testing.TB, l *Listener, as *plainTLS) net.Conn {
 	t.Helper()
 	conn, err := dialTLS(t, l, as, "h2")
 	if err != nil {
@@ -320,9 +322,12 @@ func openGRPC(t *testing.T, l *Listener, as *plainTLS) net.Conn {
 }
 
 func TestConnectionEndsWithTheSVID(t *testing.T) {
-	conn := openGRPC(t, listen(t, newTLS("node/n1", longLived), newMembers(), Limits{}), newTLS("agent/a", 2*time.Second))
-	t.Parallel() // only now: the handshake must finish before the SVID expires
-	gone(t, conn, "the SVID has ended")
+	t.Parallel()
+	testpace.Retry(t, func(t *testpace.Try) {
+		conn := openGRPC(t, listen(t, newTLS("node/n1", longLived), newMembers(), Limits{}), newTLS("agent/a", t.Lifetime(3*time.Second)))
+		t.Ready()
+		gone(t, conn, "the SVID has ended")
+	})
 }
 
 func TestConnectionsEnd(t *testing.T) {

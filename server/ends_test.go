@@ -21,6 +21,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -65,7 +66,7 @@ func (d *domains) holder(svid *x509svid.SVID) *holder {
 	return &holder{d, d.TLSWith([]tls.Certificate{testcluster.Certificate(svid)})}
 }
 
-func (h *holder) grpc(t *testing.T) *grpc.ClientConn {
+func (h *holder) grpc(t testing.TB) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient(h.d.Addr(), grpc.WithTransportCredentials(credentials.NewTLS(h.cfg)))
 	if err != nil {
@@ -77,7 +78,7 @@ func (h *holder) grpc(t *testing.T) *grpc.ClientConn {
 
 // raw opens a connection, sends a request, or a part of one, and returns what reads
 // from it.
-func (h *holder) raw(t *testing.T, request string) (net.Conn, *bufio.Reader) {
+func (h *holder) raw(t testing.TB, request string) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	conn, err := testcluster.DialTLS(h.cfg)(t.Context(), "tcp", h.d.Addr())
 	if err != nil {
@@ -91,7 +92,7 @@ func (h *holder) raw(t *testing.T, request string) (net.Conn, *bufio.Reader) {
 	return conn, bufio.NewReader(conn)
 }
 
-func answered(t *testing.T, r *bufio.Reader) *http.Response {
+func answered(t testing.TB, r *bufio.Reader) *http.Response {
 	t.Helper()
 	resp, err := http.ReadResponse(r, nil)
 	if err != nil {
@@ -103,7 +104,7 @@ func answered(t *testing.T, r *bufio.Reader) *http.Response {
 	return resp
 }
 
-func answeredWhole(t *testing.T, r *bufio.Reader) {
+func answeredWhole(t testing.TB, r *bufio.Reader) {
 	t.Helper()
 	resp := answered(t, r)
 	defer func() { _ = resp.Body.Close() }()
@@ -117,20 +118,20 @@ func answeredWhole(t *testing.T, r *bufio.Reader) {
 // A new stream is a line here.
 var links = []struct {
 	name string
-	open func(*testing.T, *holder) (ended func() error)
+	open func(testing.TB, *holder) (ended func() error)
 }{
-	{"idle HTTP connection", func(t *testing.T, h *holder) func() error {
+	{"idle HTTP connection", func(t testing.TB, h *holder) func() error {
 		_, r := h.raw(t, whoami)
 		answeredWhole(t, r)
 		return func() error { return closed(r) }
 	}},
-	{"HTTP request whose body is slow", func(t *testing.T, h *holder) func() error {
+	{"HTTP request whose body is slow", func(t testing.TB, h *holder) func() error {
 		_, r := h.raw(t, "PUT /v1/secrets/slow HTTP/1.1\r\nHost: hexrd\r\nContent-Length: 99\r\n\r\n{\"value\":\"")
 		return func() error { return closed(r) }
 	}},
-	{"HTTP tail", func(t *testing.T, h *holder) func() error { return h.stream(t, "/v1/audit/tail?from=0") }},
-	{"HTTP watch", func(t *testing.T, h *holder) func() error { return h.stream(t, "/v1/watch") }},
-	{"idle gRPC connection", func(t *testing.T, h *holder) func() error {
+	{"HTTP tail", func(t testing.TB, h *holder) func() error { return h.stream(t, "/v1/audit/tail?from=0") }},
+	{"HTTP watch", func(t testing.TB, h *holder) func() error { return h.stream(t, "/v1/watch") }},
+	{"idle gRPC connection", func(t testing.TB, h *holder) func() error {
 		conn := h.grpc(t)
 		if _, err := hexrv1.NewVaultClient(conn).WhoAmI(t.Context(), &hexrv1.WhoAmIRequest{}); err != nil {
 			t.Fatal(err)
@@ -144,26 +145,26 @@ var links = []struct {
 			return nil
 		}
 	}},
-	{"gRPC call whose message is slow", func(t *testing.T, h *holder) func() error {
+	{"gRPC call whose message is slow", func(t testing.TB, h *holder) func() error {
 		stream, err := h.grpc(t).NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true}, hexrv1.Vault_Get_FullMethodName)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return func() error { return refusedStream(stream.RecvMsg(&hexrv1.GetResponse{})) }
 	}},
-	{"gRPC tail", func(t *testing.T, h *holder) func() error {
+	{"gRPC tail", func(t testing.TB, h *holder) func() error {
 		from := uint64(0)
 		stream, err := hexrv1.NewAuditClient(h.grpc(t)).Tail(t.Context(), &hexrv1.TailRequest{From: &from})
 		return received(t, stream, err)
 	}},
-	{"gRPC watch", func(t *testing.T, h *holder) func() error {
+	{"gRPC watch", func(t testing.TB, h *holder) func() error {
 		stream, err := hexrv1.NewVaultClient(h.grpc(t)).Watch(t.Context(), &hexrv1.WatchRequest{})
 		return received(t, stream, err)
 	}},
 }
 
 // stream opens a stream over HTTP, and waits for its end.
-func (h *holder) stream(t *testing.T, path string) func() error {
+func (h *holder) stream(t testing.TB, path string) func() error {
 	_, r := h.raw(t, "GET "+path+" HTTP/1.1\r\nHost: hexrd\r\n\r\n")
 	resp := answered(t, r) //nolint:bodyclose // what is returned closes it
 	return func() error {
@@ -176,7 +177,7 @@ func (h *holder) stream(t *testing.T, path string) func() error {
 }
 
 // received waits for a stream's first event, and then for its end.
-func received[M any](t *testing.T, stream grpc.ServerStreamingClient[M], err error) func() error {
+func received[M any](t testing.TB, stream grpc.ServerStreamingClient[M], err error) func() error {
 	if err == nil {
 		_, err = stream.Recv()
 	}
@@ -218,23 +219,23 @@ func TestConnectionsEnd(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		ttl  time.Duration
-		end  func(*testing.T, *domains, *client.Client) // nil: the SVID's own
-		back func(*testing.T, *domains, *client.Client) // lets the same SVID in again
+		end  func(testing.TB, *domains, *client.Client) // nil: the SVID's own
+		back func(testing.TB, *domains, *client.Client) // lets the same SVID in again
 	}{
-		{name: "the SVID ends", ttl: 8 * time.Second},
-		{name: "its CA leaves the bundle", ttl: time.Hour, end: func(_ *testing.T, d *domains, _ *client.Client) { d.trust(d.Authority) },
-			back: func(_ *testing.T, d *domains, _ *client.Client) { d.trust(d.Authority, d.second) }},
+		{name: "the SVID ends", ttl: 6 * time.Second}, // even the last try's must expire before a slow request times out
+		{name: "its CA leaves the bundle", ttl: time.Hour, end: func(_ testing.TB, d *domains, _ *client.Client) { d.trust(d.Authority) },
+			back: func(_ testing.TB, d *domains, _ *client.Client) { d.trust(d.Authority, d.second) }},
 		{"block of the ID", time.Hour, block("spiffe://hexr.cloud" + endsBot), unblock("spiffe://hexr.cloud" + endsBot)},
 		{"block of the agent", time.Hour, block("agent/acme/bot"), unblock("agent/acme/bot")},
 		{"block of the tenant", time.Hour, block("agent/acme"), unblock("agent/acme")},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			d := newDomains(t)
+		test := func(t *testpace.Try) {
+			d := newDomains(t.T)
 			operator := d.Operator
 			neighbour := d.holder(d.SVID("/agent/acme-corp/bot/main", time.Hour))
 			next, from := neighbour.raw(t, whoami)
 			answeredWhole(t, from)
-			svid := d.second.SVID(endsBot, c.ttl)
+			svid := d.second.SVID(endsBot, t.Lifetime(c.ttl))
 			h, ends := d.holder(svid), make(chan end, len(links))
 			for _, l := range links {
 				wait := l.open(t, h)
@@ -243,6 +244,7 @@ func TestConnectionsEnd(t *testing.T) {
 					ends <- end{l.name, time.Now(), err}
 				}()
 			}
+			t.Ready()
 			begin := time.Now()
 			if c.end != nil {
 				c.end(t, d, operator)
@@ -276,7 +278,8 @@ func TestConnectionsEnd(t *testing.T) {
 				t.Errorf("the neighbour's connection: %v", err)
 			}
 			answeredWhole(t, from)
-		})
+		}
+		t.Run(c.name, func(t *testing.T) { testpace.Retry(t, test) })
 	}
 }
 
@@ -288,16 +291,16 @@ type end struct {
 	err  error
 }
 
-func block(subject string) func(*testing.T, *domains, *client.Client) {
-	return func(t *testing.T, _ *domains, operator *client.Client) {
+func block(subject string) func(testing.TB, *domains, *client.Client) {
+	return func(t testing.TB, _ *domains, operator *client.Client) {
 		if err := operator.Block(t.Context(), subject); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-func unblock(subject string) func(*testing.T, *domains, *client.Client) {
-	return func(t *testing.T, _ *domains, operator *client.Client) {
+func unblock(subject string) func(testing.TB, *domains, *client.Client) {
+	return func(t testing.TB, _ *domains, operator *client.Client) {
 		if err := operator.Unblock(t.Context(), subject); err != nil {
 			t.Fatal(err)
 		}
@@ -305,7 +308,7 @@ func unblock(subject string) func(*testing.T, *domains, *client.Client) {
 }
 
 // get asks who the holder is, on a new connection.
-func (h *holder) get(t *testing.T) int {
+func (h *holder) get(t testing.TB) int {
 	t.Helper()
 	web := testcluster.HTTPWith(h.cfg)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+h.d.Addr()+"/v1/whoami", nil)
