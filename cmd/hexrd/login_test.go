@@ -41,7 +41,7 @@ func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 	operator.want("hexrd user add ann@acme.com --auditor .", exit.Usage, "name of a tenant")
 	operator.want("hexrd user add ANN@acme.com --provisioner acme", 0, "")
 	ann.want(firstLogin+"; rm ca.pem", 0, `signed in as ann@acme.com \(provisioner/acme\)`)
-	ann.want("find .local -perm /077", 0, "^$")
+	ann.want("find .local -exec ls -ld {} + | sed '/^....------/d'", 0, "^$")
 	ann.want("echo v | hexrd put k --agent acme/bot", 0, "version 1")
 	ann.want("hexrd get k", exit.Denied, "agent")
 	ann.want("hexrd user add ann@acme.com --operator", exit.Denied, "operator")
@@ -100,7 +100,7 @@ func TestSignInIsRefreshedUntilLogout(t *testing.T) {
 	operator.want("hexrd user add ann@acme.com --operator", 0, "")
 	ann.want(firstLogin, 0, "")
 	const file = " .local/state/hexrd-contexts/prod/context.json"
-	const expire = `sed -i 's/"expires_at": "2/"expires_at": "1/; s/"id_token": "/&spent/'` + file + ";"
+	const expire = `sed 's/"expires_at": "2/"expires_at": "1/; s/"id_token": "/&spent/'` + file + " >edited; cat edited >" + file + ";"
 	for range 2 {
 		ann.want(expire+"for i in 1 2 3; do hexrd members & done; wait", 0, "(.*\nn1 ){3}")
 	}
@@ -120,7 +120,7 @@ func TestSignInAndEmergencyCertificateWorkWithoutEachOther(t *testing.T) {
 	operator.env = append(operator.env, p.Env...)
 	operator.want("hexrd user add ann@acme.com --operator; hexrd login; mv op offline; hexrd members", 0, "n1")
 	p.Close()
-	operator.want(`mv offline op; sed -i 's/"expires_at": "2/"expires_at": "1/' .local/state/hexrd-contexts/prod/context.json; hexrd members`,
+	operator.want(`mv offline op; sed -i.old 's/"expires_at": "2/"expires_at": "1/' .local/state/hexrd-contexts/prod/context.json; hexrd members`,
 		0, "the sign-in failed.*n1")
 	operator.want("hexrd cert init td --dir new --nodes a --operator o; hexrd context add prod --from new; cmp new/ca.pem .local/state/hexrd-contexts/prod/ca.pem",
 		0, "has operator:")
@@ -148,13 +148,13 @@ func TestContextOutlivesTheNodeOfItsLogin(t *testing.T) {
 	c := testcluster.Start(t, 2)
 	_, operator, ann := companyOf(t, c)
 	operator.want("hexrd user add ann@acme.com --operator", 0, "")
-	ann.want(firstLogin+"; grep -F "+c.Addresses("n2")[0]+" -r .local", 0, "")
+	ann.want(firstLogin+"; grep -rF "+c.Addresses("n2")[0]+" .local", 0, "")
 	c.Join("n3")
 	testcluster.Until(t, "n3 to vote", func() bool {
 		m, _ := c.Operator.Members(t.Context())
 		return m.GetVoters() == 3
 	})
-	ann.want("hexrd members; grep -F "+c.Addresses("n3")[0]+" -r .local", 0, "")
+	ann.want("hexrd members; grep -rF "+c.Addresses("n3")[0]+" .local", 0, "")
 
 	c.Stop("n1")
 	ann.want("hexrd members", 0, "n3")

@@ -2,18 +2,26 @@ package main
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
+	"net/http"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
 
 // These tests call the command in their own process. Tests that run the built program are in test/system.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") { // a command started this binary as hexrd: don't run the tests again
+		// Go on macOS ignores SSL_CERT_FILE, and tests can't add their servers' CAs to the keychain.
+		if runtime.GOOS == "darwin" {
+			http.DefaultTransport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: trust.Shell().AddTo(nil)}
+		}
 		main()
 	}
 	// Commands such as recover restart their process once, and tests run them in this one. If that happened later, all

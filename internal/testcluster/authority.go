@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -185,7 +186,10 @@ func HTTPWith(cfg *tls.Config) *http.Client {
 // handshakes a second, and tests are faster than that.
 func DialTLS(cfg *tls.Config) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		from := net.IPv4(127, byte(1+mathrand.IntN(254)), byte(mathrand.IntN(256)), byte(1+mathrand.IntN(254)))
+		from := net.IPv4(127, 0, 0, 1)
+		if runtime.GOOS == "linux" { // macOS has no other, so there a handshake may have to wait
+			from = net.IPv4(127, byte(1+mathrand.IntN(254)), byte(mathrand.IntN(256)), byte(1+mathrand.IntN(254)))
+		}
 		d := &tls.Dialer{NetDialer: &net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}, Config: cfg}
 		return d.DialContext(ctx, network, addr)
 	}
