@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-const tourTimeout = 90 * time.Second
+// tourTimeout only stops a tour that hangs. A busy machine can take minutes.
+const tourTimeout = 10 * time.Minute
 
 // tour shows what hexrd does by running its commands, and checks every answer.
 type tour struct {
@@ -56,12 +57,13 @@ func Tour(ctx context.Context, out io.Writer) (err error) {
 
 // step is a command line with what it must answer.
 type step struct {
-	say   string
-	as    string // identity; empty: a dev verb
-	stdin string
-	args  []string
-	code  int
-	want  string // in its output
+	say     string
+	as      string // identity; empty: a dev verb
+	stdin   string
+	args    []string
+	code    int
+	want    string                     // in its output
+	abridge func(output string) string // nil shows all of it
 }
 
 func (t *tour) run(ctx context.Context, s step) (string, error) {
@@ -76,16 +78,17 @@ func (t *tour) run(ctx context.Context, s step) (string, error) {
 	if s.stdin != "" {
 		shown = fmt.Sprintf("printf %%s %q | %s", s.stdin, shown)
 	}
-	_, _ = fmt.Fprintf(t.out, "\n%s\n  $ %s\n", s.say, shown)
+	_, _ = fmt.Fprintf(t.out, "\n%s\n%s\n", s.say, foldCommand("  $ "+shown))
 	cmd := exec.CommandContext(ctx, t.cluster.program, args...)
 	cmd.Stdin = strings.NewReader(s.stdin)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	err := cmd.Run()
 	text := strings.TrimRight(output.String(), "\n")
-	for _, line := range strings.Split(text, "\n") {
-		_, _ = fmt.Fprintf(t.out, "    %s\n", line)
+	if shown = text; s.abridge != nil {
+		shown = s.abridge(text)
 	}
+	_, _ = fmt.Fprint(t.out, indentOutput(shown))
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return text, err
@@ -177,12 +180,12 @@ func (t *tour) broker(ctx context.Context) error {
 func (t *tour) failure(ctx context.Context) error {
 	leader := t.cluster.leader(ctx)
 	return t.all(ctx,
-		step{say: "The leader is killed with SIGKILL ...", args: []string{"kill", "leader"}, want: "exited"},
+		step{say: "The leader is killed with SIGKILL ...", args: []string{"kill", "leader"}, want: "exited", abridge: withoutFiles},
 		step{say: "... and a get still succeeds, on another node.", as: tourAgent,
 			args: []string{"get", "api-keys/openai"}, want: tourValue},
 		step{say: "So does a put.", as: tourAgent, stdin: "sk-demo-5678",
 			args: []string{"put", "api-keys/openai"}, want: "version 2"},
-		step{say: "The node restarts and catches up.", args: []string{"start", leader}, want: "running"},
+		step{say: "The node restarts and catches up.", args: []string{"start", leader}, want: "running", abridge: withoutFiles},
 		step{say: "It returns the value that was written while it was down.", as: tourAgent,
 			args: []string{"get", "api-keys/openai", "--addr", t.address(leader)}, want: "sk-demo-5678"},
 	)
@@ -214,8 +217,8 @@ func (t *tour) growth(ctx context.Context) error {
 }
 
 func (t *tour) audit(ctx context.Context) error {
-	rows, err := t.run(ctx, step{say: "Every access in this tour has a row in the audit log.", as: "/hexr/auditor/ben",
-		args: []string{"audit", "query"}, want: "denied"})
+	rows, err := t.run(ctx, step{say: "Every access in this tour has a row in the audit log. This table is an excerpt.", as: "/hexr/auditor/ben",
+		args: []string{"audit", "query", "--output", "json"}, want: "denied", abridge: storyRows})
 	if err != nil {
 		return err
 	}
