@@ -2,6 +2,12 @@
 .DEFAULT_GOAL := help
 
 GO ?= go
+TOOLCHAIN := $(shell GO='$(GO)' $(if $(GOTOOLCHAIN),GOTOOLCHAIN=$(GOTOOLCHAIN)) deploy/toolchain.sh || echo none)
+ifeq ($(TOOLCHAIN),none)
+$(error this Go is too new)
+else ifneq ($(TOOLCHAIN),)
+export GOTOOLCHAIN := $(TOOLCHAIN)
+endif
 # Go compiles every dependency again for each set of flags. So every go command, also in scripts and tests, inherits
 # those of a release. Only the race detector needs cgo.
 export CGO_ENABLED := 0
@@ -22,15 +28,17 @@ SECRETS ?= 20000
 SEED ?= $(shell date +%s)
 # A node refuses puts below 5 GiB of free disk (docs/operations.md#disks), and the tests write some more.
 ROOM_GIB := 6
-# Time limit for long steps, where GNU timeout exists. SIGQUIT makes a Go program that hangs print its stacks.
-BOUND := $(if $(shell timeout --version 2>/dev/null),timeout --foreground --signal=QUIT --kill-after=30 20m)
+# Runs a long step for at most LIMIT seconds, and kills what it leaves behind. go test has a limit of its own.
+LIMIT ?= 1200
+WITHIN := $(PYTHON) -I $(CURDIR)/test/harness/bound.py
+BOUND = $(WITHIN) $(LIMIT)
 # Runs a command with its own mounts, and a network that has only loopback. $(call ISOLATED,FLAGS) maps the user in another way.
 ISOLATED = unshare $(or $(1),--map-root-user) --net --mount $(CURDIR)/test/harness/loopback.sh
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
 # More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
-GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
+GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(WITHIN) 0 $(GO) test -vet=off -parallel 6 -timeout 20m
 ifeq ($(shell uname),Darwin)
 # The default is too long for the paths of unix sockets.
 export TMPDIR := /private/tmp

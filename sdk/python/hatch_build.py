@@ -22,6 +22,14 @@ PLATFORMS = {
 }
 
 
+def go_environment() -> dict[str, str]:
+    """The environment for a static build, with a Go that can build hexrd."""
+    chosen = subprocess.run(["sh", "deploy/toolchain.sh"], cwd=REPOSITORY, stdout=subprocess.PIPE, text=True, check=False)
+    if chosen.returncode:
+        raise SystemExit(chosen.returncode)  # the script has said what to do
+    return {**os.environ, "CGO_ENABLED": "0", **({"GOTOOLCHAIN": chosen.stdout.strip()} if chosen.stdout else {})}
+
+
 class Program(BuildHookInterface):  # type: ignore[type-arg]
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         if not shutil.which("go"):
@@ -32,15 +40,16 @@ class Program(BuildHookInterface):  # type: ignore[type-arg]
         system, processor = target["GOOS"], target["GOARCH"]
         if (system, processor) not in PLATFORMS:
             raise SystemExit(f"hexrd does not support {system}/{processor}: use Linux or macOS, on amd64 or arm64")
+        env = go_environment()
         self.built = tempfile.TemporaryDirectory()
         program, licenses = Path(self.built.name, "hexrd"), Path(self.built.name, "licenses")
         subprocess.run(
             ["go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/hexrd"],
             cwd=REPOSITORY,
-            env={**os.environ, "CGO_ENABLED": "0"},
+            env=env,
             check=True,
         )
-        subprocess.run([sys.executable, REPOSITORY / "deploy/licenses.py", licenses], check=True)
+        subprocess.run([sys.executable, REPOSITORY / "deploy/licenses.py", licenses], env=env, check=True)
         build_data["force_include"][str(licenses)] = f"hexr-{self.metadata.version}.dist-info/licenses"
         build_data["shared_scripts"][str(program)] = "hexrd"
         build_data["tag"] = f"py3-none-{PLATFORMS[system, processor]}"
