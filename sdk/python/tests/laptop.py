@@ -19,7 +19,7 @@ from hexr.testing import find_hexrd
 from .conftest import NO_TELEMETRY
 from .fakes import ANSWERS, certified
 
-HOSTS = ("api.openai.com", "api.github.com", "api.anthropic.com", "api.groq.com", "api.deepseek.com")
+HOSTS = ("api.openai.com", "api.github.com", "api.anthropic.com", "api.groq.com", "api.deepseek.com", "api.acme.test")
 
 
 @dataclass

@@ -1,0 +1,91 @@
+"""Types the README's commands into a terminal, in order, starting with an empty virtual environment. Run by `make test-readme`."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import httpx
+
+from .conftest import REPOSITORY
+from .laptop import Laptop, open_laptop
+from .test_readme import TYPED, commands_in
+from .test_tutorial import KEY
+
+OTHER_KEY, NEW_KEY = "Vb7Qm2Xc9Lk4Zt6Rw1Ny8Hd3Jf5Gs0Pa", KEY.replace("Zq8", "New")
+AGENT = """
+import os, urllib.request, openai
+openai.OpenAI().chat.completions.create(model="gpt-4o", messages=[])
+if os.path.exists("use-acme"):
+    headers = {"Authorization": "Bearer " + os.environ["ACME_API_KEY"]}
+    urllib.request.urlopen(urllib.request.Request("https://api.acme.test/v1", b"{}", headers))
+print("the agent has", os.environ["OPENAI_API_KEY"], os.environ["ACME_API_KEY"])
+"""
+
+
+def open_console(screen: str) -> str:
+    with httpx.Client(follow_redirects=True, trust_env=False, timeout=120) as browser:
+        first = browser.get(re.findall(r"http://\S+", screen)[0]).raise_for_status()
+        assert "hexrd" in first.text
+    return "\x03"
+
+
+# The keys to press once a text is on the screen.
+ANSWERS: dict[str, Callable[[str], str]] = {
+    "hide? [y/N]": lambda _: "y\n",
+    "Value (hidden": lambda _: NEW_KEY + "\n",
+    "Press Ctrl-C": open_console,
+}
+
+
+def output_of(terminal: int) -> Iterator[str]:
+    with contextlib.suppress(OSError):  # how Linux reports that the other side is closed
+        while data := os.read(terminal, 1 << 16):
+            yield data.decode().replace("\r", "")
+
+
+def type_in(laptop: Laptop, directory: Path, command: str) -> str:
+    ours, theirs = os.openpty()
+    shell, screen, answers = ["setsid", "--ctty", "sh", "-c", f"exec {command}"], "", dict(ANSWERS)
+    with subprocess.Popen(shell, cwd=directory, env=laptop.env, stdin=theirs, stdout=theirs, stderr=theirs) as process:
+        os.close(theirs)
+        try:
+            for text in output_of(ours):
+                screen += text
+                for question in [question for question in answers if question in screen]:
+                    os.write(ours, answers.pop(question)(screen).encode())
+            assert process.wait() == 0, f"{command}\n{screen}"
+        finally:
+            os.close(ours)
+    return screen
+
+
+def test_a_first_visit(tmp_path: Path) -> None:
+    go = json.loads(subprocess.check_output(["go", "env", "-json", "GOROOT", "GOCACHE", "GOMODCACHE"]))
+    (shop := tmp_path / "shop").mkdir()
+    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nACME_API_KEY={OTHER_KEY}\n")
+    (shop / "agent.py").write_text(AGENT)
+    with open_laptop(tmp_path) as laptop:
+        laptop.env |= go | {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.environ["PIP_FIND_LINKS"]}
+        laptop.env["PATH"] = f"{tmp_path}/venv/bin:{go['GOROOT']}/bin:{os.defpath}"
+        laptop.sh(f"go telemetry off; {sys.executable} -m venv venv; pip install --no-compile openai; ! command -v hexrd")
+
+        for command in filter(TYPED.__contains__, commands_in("README.md")):
+            if command.startswith("hexrd hide"):  # until now, the call would not pass through hexrd to the stand-in
+                (shop / "use-acme").touch()
+            screen = type_in(laptop, shop if command.startswith("hexrd") else REPOSITORY, command)
+            assert re.search(TYPED[command], screen, re.DOTALL), f"{command}\n{screen}"
+            assert KEY not in screen
+            if "--import" in command:
+                (shop / ".env").unlink()
+            if command == "make demo":
+                assert max(map(len, screen.partition("A three-node cluster")[2].splitlines())) <= 120
+
+        assert laptop.sh("cd shop; hexrd run -- python agent.py").stdout.count("hexr~") == 2
+        assert [key for key, _ in laptop.received] == [KEY, KEY, KEY, OTHER_KEY, NEW_KEY, OTHER_KEY]

@@ -1,0 +1,37 @@
+"""Every command in the README runs in some test."""
+
+from __future__ import annotations
+
+import re
+
+from .conftest import REPOSITORY
+
+# release_readme.py types these, and looks for the patterns in what they print.
+TYPED = {
+    "pip install ./sdk/python": r"Successfully installed .*hexr-",
+    "hexrd run --import .env --proxy -- python agent.py": r"hidden from the program.*the agent has \S*hexr~OPENAI_API_KEY",
+    "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, [^\n]*\nthe agent has \S*hexr~OPENAI_API_KEY",
+    "make demo": r"/writer +get +notes +denied.*/n4 +member.join.*That was the tour",
+    "hexrd hide -- python agent.py": r"ACME_API_KEY +https://api.acme.test",
+    "hexrd list": r"ACME_API_KEY.*OPENAI_API_KEY",
+    "hexrd put OPENAI_API_KEY": r"version 2.* brokered for https://api.openai.com",
+    "hexrd audit summary": r"OPENAI_API_KEY",
+    "hexrd ui": r"http://127.0.0.1",
+}
+# The first runs this test, and `make test-sandbox-agents` runs the second.
+ELSEWHERE = {"make test", "hexrd run --sandbox -- claude"}
+
+
+def commands_in(page: str) -> list[str]:
+    """A page's command lines, without comments: indented, in a shell block, or quoted in a sentence with a program after --."""
+    text = (REPOSITORY / page).read_text(encoding="utf-8")
+    text = re.sub(r"(?ms)^```(python|text)\n.*?^```$", "", text)
+    text = re.sub(r"(?ms)^```\w*\n(.*?)^```$", lambda block: re.sub(r"(?m)^", "    ", block[1]), text)
+    text = "\n\n".join(paragraph for paragraph in text.split("\n\n") if "──" not in paragraph)  # diagrams
+    found = re.findall(r"(?m)^    +(\S.*)|`(hexrd [^`]*-- [^`]+)`", text)
+    return [(line or quoted).partition(" #")[0].strip() for line, quoted in found]
+
+
+def test_no_command_is_untested() -> None:
+    guide = set(commands_in("docs/machines.md")) - set(TYPED)  # `make test-machines` follows it
+    assert set(commands_in("README.md")) - guide - ELSEWHERE == set(TYPED)
