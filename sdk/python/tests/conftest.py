@@ -66,6 +66,12 @@ def become(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> BecomeFn:
     return do
 
 
+def fetch_svid() -> None:
+    """Fetches this process's SVID now, so that a call with a short timeout does not spend it on that."""
+    with VaultClient() as client:
+        client.health()
+
+
 @pytest.fixture
 def vault(become: BecomeFn, agent: str) -> Iterator[VaultClient]:
     """A client of an agent of this test's own."""

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import socket
-import time
+import sys
 from collections.abc import Callable
 from contextlib import ExitStack
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,13 +16,15 @@ from hexr import (
     InvalidRequestError,
     UnavailableError,
     VaultClient,
+    _threads,
 )
 from hexr import vault as functions
 
 
-def test_nobody_there(become: Callable[..., str], agent: str) -> None:
+def test_nobody_there(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:
     become(agent)
-    with VaultClient("https://127.0.0.1:9", timeout=0.5) as client:
+    monkeypatch.setattr("hexr._wire._QUORUM_WAIT", 0.0)
+    with VaultClient("https://127.0.0.1:9") as client:
         with pytest.raises(UnavailableError, match="HEXR_ADDR"):
             client.get("K")
         with pytest.raises(UnavailableError):  # a vault that can't be reached has no default
@@ -52,7 +55,10 @@ def test_outside_of_any_cluster() -> None:
             first()
 
 
-def test_a_node_that_cannot_be_reached_is_said_soon(become: Callable[..., str], agent: str) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere, a backlog of 0 means the default")
+def test_a_node_that_cannot_be_reached_is_said_soon(
+    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Its host drops what is sent, as firewalls do: a full backlog does the same."""
     become(agent)
     with socket.create_server(("127.0.0.1", 0), backlog=0) as listener, ExitStack() as stack:
@@ -60,10 +66,10 @@ def test_a_node_that_cannot_be_reached_is_said_soon(become: Callable[..., str], 
             filler = stack.enter_context(socket.socket())
             filler.setblocking(False)
             filler.connect_ex(listener.getsockname())
-        began = time.monotonic()
+        monkeypatch.setattr(_threads, "connect", connect := Mock(wraps=_threads.connect))
         with VaultClient(f"https://127.0.0.1:{listener.getsockname()[1]}") as client, pytest.raises(UnavailableError):
             client.get("K")
-        assert time.monotonic() - began < 5
+        assert 0 < sum(timeout for (_, _, timeout), _ in connect.call_args_list) < 5
 
 
 def test_vault_url_is_read_after_addr(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,6 +17,7 @@ import pytest
 from hexr import AsyncVaultClient, UnavailableError, VaultClient
 from hexr.testing import DevCluster
 
+from .conftest import fetch_svid
 from .test_rotation import eventually
 
 
@@ -67,9 +68,12 @@ def test_a_call_without_time_for_a_second_record_leads_the_next_one_there(
     port_of_name: int, become: Callable[..., str], agent: str
 ) -> None:
     become(agent)
+    fetch_svid()
     with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}", timeout=2) as vault:
         with pytest.raises(UnavailableError):
             vault.exists("K")
+        assert vault._transport.nodes.addresses[0] == ("127.0.0.1", port_of_name)
+        vault._transport.timeout = None
         assert not vault.exists("K")
 
 

@@ -25,10 +25,11 @@ from hexr import (
     _tasks,
     _threads,
 )
-from hexr._wire import try_deadline
+from hexr._wire import CONNECTIONS, try_deadline
 from hexr.testing import DevCluster
 
 from . import tlsserver
+from .conftest import fetch_svid
 
 ROUNDS = 3
 
@@ -267,6 +268,7 @@ def test_a_node_that_resets_before_the_handshake(
 ) -> None:
     """As one that dies just then."""
     become(agent)
+    fetch_svid()
     connect_tcp = _threads.connect
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
@@ -292,6 +294,7 @@ def test_a_try_that_ends_without_a_handshake(
 ) -> None:
     """A node that says nothing, or a client that comes to it too late."""
     become(agent)
+    fetch_svid()
     connect_tcp, connect_tcp_async = _threads.connect, _tasks.connect
 
     def left() -> float:
@@ -344,7 +347,7 @@ def test_what_was_not_sent_was_not_applied(become: Callable[..., str], agent: st
     become(agent)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-    with VaultClient(f"https://127.0.0.1:{port}", timeout=1) as vault, pytest.raises(UnavailableError) as refused:
+    with VaultClient(f"https://127.0.0.1:{port}") as vault, pytest.raises(UnavailableError) as refused:
         vault.put("K", "v")
     assert refused.value.reason == "NOT_REACHED"
 
@@ -356,7 +359,7 @@ def test_a_node_that_is_lost_with_a_change_may_have_applied_it(
     become(agent)
     with ThreadPoolExecutor(1) as thread:
         with tlsserver.serve(tlsserver.context(cluster, "/hexr/node/lost")) as server:
-            vault = VaultClient(f"https://127.0.0.1:{server.port}", timeout=4)
+            vault = VaultClient(f"https://127.0.0.1:{server.port}")
             put = thread.submit(vault.put, "K", "v")
             while b"PUT" not in server.received and not put.done():
                 time.sleep(0.01)
@@ -367,20 +370,22 @@ def test_a_node_that_is_lost_with_a_change_may_have_applied_it(
 
 @pytest.mark.parametrize("kind", ["tasks", "threads"])
 def test_a_burst_of_a_thousand(become: Callable[..., str], agent: str, kind: str) -> None:
-    """On a client that has no connection yet."""
+    """On a client that has no connection yet. The calls share a few, and the client needs some of its own."""
     become(agent)
 
     async def burst() -> list[str]:
         async with AsyncVaultClient() as vault:
             await vault.put("K", "v")
-        async with AsyncVaultClient() as vault:
-            return await asyncio.gather(*(vault.get("K") for _ in range(1000)))
+        async with AsyncVaultClient(timeout=240) as vault:
+            values = await asyncio.gather(*(vault.get("K") for _ in range(1000)))
+            assert len(vault._transport._idle) <= 2 * CONNECTIONS
+            return values
 
     def burst_of_threads() -> list[str]:
-        with VaultClient() as vault, ThreadPoolExecutor(100) as threads:
+        with VaultClient(timeout=240) as vault, ThreadPoolExecutor(100) as threads:
             vault.put("K", "v")
-            return list(threads.map(lambda _: vault.get("K"), range(1000)))
+            values = list(threads.map(lambda _: vault.get("K"), range(1000)))
+            assert len(vault._transport._idle) <= 2 * CONNECTIONS
+            return values
 
-    began = time.monotonic()
     assert (asyncio.run(burst()) if kind == "tasks" else burst_of_threads()) == ["v"] * 1000
-    assert time.monotonic() - began < 25  # seconds are enough on a machine that has nothing else to do

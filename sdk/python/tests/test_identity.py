@@ -274,13 +274,13 @@ def test_nodes_of_another_trust_domain(cluster: DevCluster, partner: DevCluster,
     with serve(partner, ["acme/bot"], federated=[cluster]) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
         with pytest.raises(IdentityError, match="set HEXR_TRUST_DOMAIN"):
-            VaultClient(timeout=1).health()
+            VaultClient().health()
         monkeypatch.setenv("HEXR_TRUST_DOMAIN", "hexr.cloud")
         assert VaultClient().health() == {"status": "ok"}
         with pytest.raises(IdentityError, match="needs an identity rule"):  # the cluster federates with nobody
             VaultClient().get("K")
         with pytest.raises(IdentityError, match="set HEXR_TRUST_DOMAIN"):  # its own is no more trusted
-            VaultClient(addresses(partner), timeout=1).health()
+            VaultClient(addresses(partner)).health()
 
 
 def test_a_trust_domain_without_a_bundle(partner: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:

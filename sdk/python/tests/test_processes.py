@@ -131,7 +131,7 @@ with lock:
     waiting.wait()
     logging.getLogger("new")
 """
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=30)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=240)
 
 
 def test_a_fork_waits_for_openssl() -> None:

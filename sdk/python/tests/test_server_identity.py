@@ -14,7 +14,7 @@ from hexr.testing import DevCluster
 from . import tlsserver
 
 
-def health(port: int, kind: str, timeout: float = 5) -> object:
+def health(port: int, kind: str, timeout: float | None = None) -> object:
     url = f"https://127.0.0.1:{port}"
     if kind == "sync":
         with VaultClient(url, timeout=timeout) as client:

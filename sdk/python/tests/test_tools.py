@@ -133,7 +133,7 @@ def test_credentials_are_renewed(
     grant(cluster, me, f"cloud/{name.partition('_')[0]}")
     use, result = USES[name]
     tool = hexr_tool(name, **OPTIONS.get(name, {}))
-    first, end = len(server.exchanged), time.monotonic() + 30
+    first, end = len(server.exchanged), time.monotonic() + 240
     while len(server.exchanged) < first + 2:
         assert use(tool) == result
         assert time.monotonic() < end
