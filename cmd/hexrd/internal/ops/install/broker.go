@@ -25,7 +25,7 @@ func (p *plan) renewsBroker(dir string) bool {
 func (p *plan) withOwnSocket(name string, command []string) []string {
 	unit := p.unitOf(name)
 	chosen, _ := p.variable(unit, "HEXRD_LISTEN")
-	if kindOf(command) != "broker" || chosen != "" || flagValue(command, "--listen") != "" || slices.Contains(unit["RuntimeDirectory"], "hexrd-broker") {
+	if kindOf(command) != "broker" || chosen != "" || flagValue(command, "--listen") != "" || p.allows(unit, "/run/hexrd-broker") {
 		return command
 	}
 	socket := "/run/hexrd-" + name + "/broker.sock"

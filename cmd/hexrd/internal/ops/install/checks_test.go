@@ -29,7 +29,21 @@ func refusal(t *testing.T, c Config, pattern string) []string {
 	return regexp.MustCompile(pattern).FindStringSubmatch(err.Error())[1:]
 }
 
-func TestServiceMustBeAbleToWrite(t *testing.T) {
+// warned returns the groups of a pattern in the first warning that has it, or nil. The plan must succeed.
+func warned(t *testing.T, c Config, pattern string) []string {
+	t.Helper()
+	steps, err := Plan(c)
+	must(t, err)
+	for _, step := range steps {
+		if groups := regexp.MustCompile("^warning: .*" + pattern).FindStringSubmatch(step.What); groups != nil {
+			return groups[1:]
+		}
+	}
+	return nil
+}
+
+// A script may install a service first, and let it write afterwards.
+func TestServiceThatCannotWriteGetsAWarning(t *testing.T) {
 	t.Parallel()
 	ca, root := machine(t)
 	with := func(command string) Config {
@@ -39,12 +53,17 @@ func TestServiceMustBeAbleToWrite(t *testing.T) {
 		"backup run --to /backups/", "backup run --to=file:///var/lib/hexrd-backup2/", "backup run --to .", "backup run --to /tmp/", "audit archive --to /home/ann/",
 		"audit ship --to tcp://siem:1 --state state", "audit ship --to file:/var/log/audit.json --state /var/lib/hexrd-ship/s", "broker --listen /run/b.sock",
 	} {
-		wantPlan(t, with(command+" "+refusal(t, with(command), "use `(.+)`")[0]), "systemctl restart")
+		wantPlan(t, with(command), "systemctl restart")
+		if advice := warned(t, with(command), "use `(.+)`"); advice == nil || warned(t, with(command+" "+advice[0]), "(.)") != nil {
+			t.Errorf("%s: the advice %q does not help", command, advice)
+		}
 	}
 	nfs := with("backup run --to /mnt/100%/")
-	dropIn := refusal(t, nfs, `lines (\S+) and (\S+) in (\S+)`)
+	dropIn := warned(t, nfs, `lines (\S+) and (\S+) in (\S+)`)
 	writeBelow(t, root, dropIn[2], dropIn[0]+"\n"+dropIn[1])
-	wantPlan(t, nfs, "check that hexrd-backup can write to /mnt/100%\n")
+	if got := warned(t, nfs, "(the service can't.*)"); got != nil {
+		t.Error(got)
+	}
 }
 
 func TestDirectoryOfAnotherUser(t *testing.T) {
@@ -52,13 +71,12 @@ func TestDirectoryOfAnotherUser(t *testing.T) {
 		t.Skip("only root can act as another user")
 	}
 	t.Parallel()
-	dir := t.TempDir()
-	must(t, os.Chmod(dir, 0o755))
-	if err := canWrite("nobody", dir).Do(t.Context()); err == nil || !strings.Contains(err.Error(), "permission denied") {
-		t.Error(err)
-	}
-	must(t, canWrite("root", dir).Do(t.Context()))
-	must(t, os.Remove(dir)) // it is empty again
+	ca, root := machine(t)
+	must(t, os.Mkdir(root+"/backups", 0o700))
+	writeBelow(t, root, unitDir+"/hexrd@backup.service.d/write.conf", "ReadWritePaths=/backups")
+	c := Config{Dir: ca + "/sync", Command: strings.Fields("backup run --to /backups/"), root: root}
+	wantPlan(t, c, "warning: the user hexrd-backup can't write to /backups (permission denied)")
+	must(t, canWrite("root", root+"/backups"))
 }
 
 func TestRenewalThatMissesTheUnit(t *testing.T) {
@@ -101,5 +119,18 @@ func TestBrokerOfASecondTenant(t *testing.T) {
 		c := Config{Dir: dir + "/" + tenant + "-b", Command: []string{"broker"}, root: root}
 		c.Name = refusal(t, c, "add `--name (.+)`$")[0]
 		wantPlan(t, c, "HEXR_BROKER=/run/hexrd-"+name+"/broker.sock")
+	}
+}
+
+func TestNamedBrokerKeepsADefaultSocketThatWorks(t *testing.T) {
+	t.Parallel()
+	ca, root := machine(t)
+	writeBelow(t, root, unitDir+"/hexrd@apps.service.d/own.conf", "[Service]\nReadWritePaths=/run/hexrd-broker")
+	steps, err := Plan(Config{Dir: ca + "/sync", Name: "apps", Command: []string{"broker"}, root: root})
+	must(t, err)
+	for _, step := range steps {
+		if strings.Contains(step.What, "HEXR_BROKER") {
+			t.Error(step.What)
+		}
 	}
 }

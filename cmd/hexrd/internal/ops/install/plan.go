@@ -4,7 +4,7 @@
 //	a node     hexrd        /etc/hexrd         hexrd.service
 //	a service  hexrd-NAME   /etc/hexrd-NAME    hexrd@NAME.service
 //
-// It leaves nothing under /var. It never replaces the program, a unit file or a node's config file.
+// It writes nothing under /var. It never replaces the program, a unit file or a node's config file.
 package install
 
 import (

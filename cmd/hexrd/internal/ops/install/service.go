@@ -50,9 +50,7 @@ func (p *plan) service() error {
 	}
 	set("identity", identityDropIn)
 	if len(p.Command) > 0 {
-		if err := p.checkOutputs(name); err != nil {
-			return err
-		}
+		p.checkOutputs(name)
 		command = p.withOwnSocket(name, command)
 		set("command", "ExecStart=\nExecStart="+commandLine(command))
 		if private := path.Join(unitDir, unit+".d", "proxy.env"); login != "" || p.exists(private) {

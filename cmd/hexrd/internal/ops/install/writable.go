@@ -1,16 +1,14 @@
 package install
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/user"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/internal/shell"
@@ -49,66 +47,63 @@ func outputsOf(name string, command []string) (outputs []output) {
 	return outputs
 }
 
-// checkOutputs refuses a new command that writes where the unit may not. It adds steps for the directories' own permissions, which
-// need the user to exist.
-func (p *plan) checkOutputs(name string) error {
+// checkOutputs warns of a new command that writes where the service can't. It only warns, because the service retries, and an
+// administrator can give it a directory only after the installation has created its user.
+func (p *plan) checkOutputs(name string) {
 	unit, owner := p.unitOf(name), "hexrd-"+name
 	if unit.last("User") != owner || unit.last("Group") != owner || len(unit["BindPaths"])+len(unit["SupplementaryGroups"]) > 0 {
-		return nil // an administrator has given the service another view of the files
-	}
-	var managed []string // systemd creates these for the user
-	for setting, parent := range map[string]string{"StateDirectory": "/var/lib", "RuntimeDirectory": "/run", "LogsDirectory": "/var/log", "CacheDirectory": "/var/cache"} {
-		for _, dir := range unit[setting] {
-			managed = append(managed, p.resolve(parent, dir))
-		}
+		return // an administrator has given the service another view of the files
 	}
 	for _, o := range outputsOf(name, p.Command) {
-		dir := p.resolve(unit.last("WorkingDirectory"), o.dir)
-		contains := func(parent string) bool {
-			return strings.HasPrefix(dir+"/", strings.TrimSuffix(p.resolve("/", strings.TrimLeft(parent, "-+")), "/")+"/")
-		}
-		switch allowed := slices.ContainsFunc(slices.Concat(managed, unit["ReadWritePaths"]), contains); {
-		case slices.Contains(managed, dir), allowed && o.flag == "--listen": // a broker that can't listen exits, which a later step notices
-		case hides(unit, contains):
-			return fmt.Errorf("the service can't see this machine's %s: use `%s %s`", dir, o.flag, o.instead)
-		case !allowed && unit.last("ProtectSystem") == "strict":
-			return fmt.Errorf("the service can't write to %s: use `%s %s`, or allow it with the lines [Service] and ReadWritePaths=%s in %s",
-				dir, o.flag, o.instead, quote(dir), path.Join(unitDir, "hexrd@"+name+".service.d/write.conf"))
-		default:
-			p.steps = append(p.steps, canWrite(owner, dir))
+		switch dir := p.resolve(unit.last("WorkingDirectory"), o.dir); {
+		case p.hides(unit, dir):
+			p.say(fmt.Sprintf("warning: the service can't see this machine's %s: use `%s %s`", dir, o.flag, o.instead))
+		case !p.allows(unit, dir):
+			p.say(fmt.Sprintf("warning: the service can't write to %s: use `%s %s`, or put the lines [Service] and ReadWritePaths=%s in %s and repeat this command",
+				dir, o.flag, o.instead, quote(dir), path.Join(unitDir, "hexrd@"+name+".service.d/write.conf")))
+		case o.flag != "--listen" && !slices.Contains(p.managedDirs(unit), dir): // a broker that can't listen exits, which a later step notices
+			if err := canWrite(owner, p.at(dir)); err != nil {
+				p.say(fmt.Sprintf("warning: the user %s can't write to %s (%v): if that directory is only for this service, run `install -d -m 700 -o %[1]s %[4]s` on that machine",
+					owner, dir, err, shell.Word(dir)))
+			}
 		}
 	}
-	return nil
 }
 
-// hides reports whether a unit replaces a parent of some directory with an empty one.
-func hides(unit settings, isParent func(string) bool) bool {
-	return unit.last("ProtectHome") == "yes" && slices.ContainsFunc([]string{"/home", "/root", "/run/user"}, isParent) ||
-		unit.last("PrivateTmp") == "yes" && slices.ContainsFunc([]string{"/tmp", "/var/tmp"}, isParent)
+// managedDirs returns the directories that systemd creates for a unit's user.
+func (p *plan) managedDirs(unit settings) (dirs []string) {
+	for setting, parent := range map[string]string{"StateDirectory": "/var/lib", "RuntimeDirectory": "/run", "LogsDirectory": "/var/log", "CacheDirectory": "/var/cache"} {
+		for _, dir := range unit[setting] {
+			dirs = append(dirs, p.resolve(parent, dir))
+		}
+	}
+	return dirs
 }
 
-// canWrite creates a file as the user, since only that shows what a network file system allows.
-func canWrite(owner, dir string) Step {
-	return Step{"check that " + owner + " can write to " + dir, func(context.Context) error {
-		u, err := user.Lookup(owner)
-		if err != nil {
-			return err
-		}
-		uid, err := strconv.Atoi(u.Uid)
-		if err != nil {
-			return err
-		}
-		var refused error
-		err = asUser(uid, func() {
-			var f *os.File
-			if f, refused = os.CreateTemp(dir, ".hexrd-install-"); refused == nil {
-				refused = errors.Join(f.Close(), os.Remove(f.Name()))
-			}
-		})
-		if refused != nil {
-			return fmt.Errorf("%w. If the directory is only for this service, run `install -d -m 700 -o %s %s`, and repeat this command",
-				cmp.Or(errors.Unwrap(refused), refused), owner, shell.Word(dir))
-		}
-		return err
-	}}
+// allows reports whether a unit leaves a directory's mount writable.
+func (p *plan) allows(unit settings, dir string) bool {
+	return unit.last("ProtectSystem") != "strict" || p.isBelow(dir, slices.Concat(p.managedDirs(unit), unit["ReadWritePaths"])...)
+}
+
+// hides reports whether a unit replaces a parent of a directory with an empty one.
+func (p *plan) hides(unit settings, dir string) bool {
+	return unit.last("ProtectHome") == "yes" && p.isBelow(dir, "/home", "/root", "/run/user") ||
+		unit.last("PrivateTmp") == "yes" && p.isBelow(dir, "/tmp", "/var/tmp")
+}
+
+// isBelow reports whether a directory is in one of these paths, which may have systemd's prefixes.
+func (p *plan) isBelow(dir string, parents ...string) bool {
+	return slices.ContainsFunc(parents, func(parent string) bool {
+		return strings.HasPrefix(dir+"/", strings.TrimSuffix(p.resolve("/", strings.TrimLeft(parent, "-+")), "/")+"/")
+	})
+}
+
+// canWrite returns the kernel's reason why a user can't create files in a directory. Only root can find that out, so others get nil.
+func canWrite(owner, dir string) (refused error) {
+	uid := 65534 // nobody, who has the same rights as a user that does not exist yet
+	if u, err := user.Lookup(owner); err == nil {
+		uid, _ = strconv.Atoi(u.Uid)
+	}
+	_ = asUser(uid, func() { refused = unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS) })
+	return refused
 }
