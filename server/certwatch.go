@@ -54,13 +54,18 @@ func (w *certWatch) note(st *fsm.State, id string, notBefore, notAfter time.Time
 
 // reserve reports whether there is room for another identity.
 func (w *certWatch) reserve(st *fsm.State, id string) bool {
-	if caller, _ := st.Caller(id); caller.Class != fsm.ClassAgent {
+	if !isAgent(st, id) {
 		return len(w.latest)-len(w.agents) < maxWatched
 	}
 	if len(w.agents) < maxWatched {
 		w.agents[id] = true
 	}
 	return w.agents[id]
+}
+
+func isAgent(st *fsm.State, id string) bool {
+	caller, _ := st.Caller(id)
+	return caller.Class == fsm.ClassAgent
 }
 
 // merge records what another member knows.
@@ -86,6 +91,12 @@ func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
 	})
 	maps.DeleteFunc(w.agents, func(id string, _ bool) bool { return w.latest[id] == nil })
 	return maps.Clone(w.latest)
+}
+
+// alerting counts the expiring certificates that are worth an alert. An agent's is not: the agent may be gone for good, or still use
+// a connection from before its renewal.
+func (w *certWatch) alerting(st *fsm.State) int {
+	return len(slices.DeleteFunc(w.expiring(st), func(c *hexrv1.ExpiringCertificate) bool { return isAgent(st, c.GetSpiffeId()) }))
 }
 
 // expiring returns the certificates that are due for renewal, the earliest first.

@@ -63,8 +63,8 @@ func TestExpiringCertificates(t *testing.T) {
 	call("n2", "/hexr/auditor/short-lived", day, time.Hour)
 	call("n2", "/agent/acme/bot/main", 360*day, 4*day)
 	warns("n1", "/agent/acme/bot/main", "/hexr/witness/w", "/hexr/operator/ben")
-	if _, page := fetchPage(t, c.HTTP("/hexr/scraper/p"), "https://"+c.Addr()+"/metrics"); !strings.Contains(page, "hexrd_certificates_expiring 3\n") || strings.Contains(page, "acme") {
-		t.Error("the metric does not count three certificates, or names the agent")
+	if _, page := fetchPage(t, c.HTTP("/hexr/scraper/p"), "https://"+c.Addr()+"/metrics"); !strings.Contains(page, "hexrd_certificates_expiring 2\n") || strings.Contains(page, "acme") {
+		t.Error("the metric must count two certificates, and leave out the agent")
 	}
 
 	c.Stop("n2")

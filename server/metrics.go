@@ -22,8 +22,8 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
 	m.addDisk(st.disk)
-	m.gauge("certificates_expiring", "Long-lived certificates of nodes and callers that are due for renewal.", func() float64 {
-		return float64(len(st.certs.expiring(st.node.Store().State())))
+	m.gauge("certificates_expiring", "Long-lived certificates of nodes, operators and services that are due for renewal.", func() float64 {
+		return float64(st.certs.alerting(st.node.Store().State()))
 	})
 	m.gauge("sweep_late_seconds", "How long ago the first ended of what is still kept: requests, deletions, graces; 0: nothing did.", func() float64 {
 		if due := st.node.Store().FirstDue(); due != 0 {

@@ -55,7 +55,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: The certificate of a node, an operator, a service or an agent expires within 30 days.
+          summary: The certificate of a node, an operator or a service expires within 30 days.
           description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
 
       - alert: HexrdIssuerKeysStale
