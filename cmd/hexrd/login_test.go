@@ -94,6 +94,16 @@ func TestRemovingSomebodyWithUnverifiedEmail(t *testing.T) {
 	ann.want("hexrd members", exit.Denied, "UNKNOWN_IDENTITY")
 }
 
+func TestRemovingASubjectWhoseAddressRemains(t *testing.T) {
+	t.Parallel()
+	p, operator, ann := companyOf(t, testcluster.Start(t, 1))
+	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "email_verified": "1", "sub": "7"})
+	operator.want("hexrd user add ann@acme.com --operator; hexrd user add sub:7 --operator", 0, "")
+	ann.want(firstLogin, 0, "signed in as sub:7")
+	operator.want(operator.want("hexrd user remove sub:7", 0, "hexrd user list[^`]*"), 0, "ann@acme.com")
+	ann.want("hexrd login prod", 0, "signed in as ann@acme.com")
+}
+
 func TestSignInIsRefreshedUntilLogout(t *testing.T) {
 	testcluster.Long(t)
 	p, operator, ann := startCompany(t)

@@ -150,6 +150,9 @@ func (u *userFlags) remove(ctx context.Context, o output, c *client.Client, args
 	if len(aliases) > 0 && (err == nil || errors.Is(err, client.ErrNotFound)) {
 		u.warnOfAliases(p, aliases)
 	}
+	if err == nil && d.MayHaveAddress(p) {
+		u.cmd.PrintErrf("hexrd: if this person was also added by email address, that may still admit them: check `hexrd user list%s`\n", callerFlags(u.cmd))
+	}
 	return err
 }
 

@@ -137,3 +137,10 @@ func (d *Directory) PossibleAliases(p oidcid.Person) []*User {
 	}
 	return aliases
 }
+
+// MayHaveAddress reports whether a sub:SUBJECT might also be one of the users who are named by address.
+func (d *Directory) MayHaveAddress(p oidcid.Person) bool {
+	return p.Claim == "sub" && slices.ContainsFunc(d.Users, func(u *User) bool {
+		return !strings.HasPrefix(u.Name, "sub:") && (p.Issuer == "" || p.Issuer == u.Provider)
+	})
+}
