@@ -32,6 +32,8 @@ type Upstream struct {
 	// Dev suits a laptop's network. Names may resolve into 198.18.0.0/15, as with some VPN clients. The proxy is asked for a preset's
 	// host by name if it refuses the address, or if the name does not resolve here.
 	Dev bool
+	// MaxSpares is the most connections that a broker opens in advance to each HTTP/1.1 service. Anything below 3 means 3.
+	MaxSpares int
 
 	unchecked  bool // see anywhere
 	noLoopback bool // for containers, even if unchecked

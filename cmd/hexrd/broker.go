@@ -48,8 +48,8 @@ agent uses a database.
 After SIGTERM it keeps serving until it is idle, for up to a minute. SIGINT skips that wait.
 A renewed certificate needs no restart.
 
-Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
---connect-to. The broker ignores HTTPS_PROXY and NO_PROXY.`,
+Each flag can also be set by an environment variable, such as HEXRD_MAX_SPARES for
+--max-spares. The broker ignores HTTPS_PROXY and NO_PROXY.`,
 		Example: `  hexrd cert issue /hexr/broker/acme/apps --name broker      # in the CA's directory
   hexrd install broker --addr node1:7443 -- broker           # as root, on the agents' machine
   HEXR_BROKER=/run/hexrd-broker/broker.sock hexrd run --identity bot -- python agent.py`,

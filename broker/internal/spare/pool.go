@@ -5,14 +5,11 @@ package spare
 import (
 	"context"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
-
-	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -21,14 +18,13 @@ const (
 	maxServices = 1024
 	// maxHandshake detects a server with few workers. Idle spares occupy them all, so that other connections wait in its backlog.
 	maxHandshake = time.Second
-	// redialPause lets a server notice that the spares have closed.
-	redialPause = 250 * time.Millisecond
 )
 
 // Pool keeps spare connections to the addresses that were dialled recently. Safe for concurrent use.
 type Pool struct {
-	dial     func(ctx context.Context, addr string) (net.Conn, error)
-	services *lru.Cache[string, *service]
+	dial       func(ctx context.Context, addr string) (net.Conn, error)
+	perService int
+	services   *lru.Cache[string, *service]
 
 	mu    sync.Mutex
 	start func(*service) *spare // nil unless Run runs
@@ -43,9 +39,10 @@ type service struct {
 }
 
 // New returns a pool that opens connections with dial. It keeps spares only while Run runs.
-func New(dial func(ctx context.Context, addr string) (net.Conn, error)) *Pool {
+// A service gets more than a few only if perService allows it: idle connections can count against its limits, and make requests fail.
+func New(perService int, dial func(ctx context.Context, addr string) (net.Conn, error)) *Pool {
 	services, _ := lru.New[string, *service](maxServices) // the size is positive
-	return &Pool{dial: dial, services: services}
+	return &Pool{dial: dial, perService: max(few, perService), services: services}
 }
 
 // Run keeps spares until ctx ends, and closes them.
@@ -75,9 +72,6 @@ func (p *Pool) Dial(ctx context.Context, _, addr string) (conn net.Conn, err err
 	if conn == nil {
 		conn, err = p.open(ctx, s)
 	}
-	if err != nil && !os.IsTimeout(err) && p.justYielded(s) && sleep.For(ctx, redialPause) { // spares may have had its place
-		conn, err = p.open(ctx, s)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -87,22 +81,16 @@ func (p *Pool) Dial(ctx context.Context, _, addr string) (conn net.Conn, err err
 	return conn, nil
 }
 
-// Yield closes the spares of a service that may be short of connections, and opens none for a while.
-func (p *Pool) Yield(addr string) { p.yield(p.service(addr)) }
-
+// yield closes the spares of a service that may be short of connections, and opens none for a while.
 func (p *Pool) yield(s *service) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.demand.noteShortage(len(s.spares))
+	if len(s.spares) > 0 {
+		s.demand.paused = time.Now()
+	}
 	for len(s.spares) > 0 {
 		p.remove(s, 0).discard()
 	}
-}
-
-func (p *Pool) justYielded(s *service) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Since(s.demand.paused) < maxHandshake
 }
 
 func (p *Pool) service(addr string) *service {
@@ -110,7 +98,7 @@ func (p *Pool) service(addr string) *service {
 	defer p.mu.Unlock()
 	s, known := p.services.Get(addr)
 	if !known {
-		s = &service{addr: addr}
+		s = &service{addr: addr, demand: demand{most: p.perService}}
 		p.services.Add(addr, s)
 	}
 	return s

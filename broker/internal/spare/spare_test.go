@@ -22,6 +22,7 @@ const (
 // network has echo services in simulated time. Each connection serves one request.
 type network struct {
 	*Pool
+	most           int           // spares for each service
 	patience       time.Duration // how long a service waits for a request
 	farewell       string        // what it sends then
 	workers        chan struct{} // if set, each connection occupies a place in it
@@ -31,7 +32,7 @@ type network struct {
 
 func simulate(t *testing.T, n *network, test func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
-		n.Pool = New(n.connect)
+		n.Pool = New(n.most, n.connect)
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() { n.Run(ctx); close(ended) }()
@@ -179,9 +180,9 @@ func TestSparesAreBounded(t *testing.T) {
 }
 
 func TestBusyServicesLeaveSparesForOthers(t *testing.T) {
-	n := &network{patience: time.Minute}
+	n := &network{most: 64, patience: time.Minute}
 	simulate(t, n, func(t *testing.T) {
-		for i, want := range []int64{perService, total / 2, total/2 + few} {
+		for i, want := range []int64{64, total / 2, total/2 + few} {
 			if n.load(t, fmt.Sprint(i), 200, 1); n.settled() != want {
 				t.Errorf("%d services have %d spares, not %d", i+1, n.open.Load(), want)
 			}
@@ -190,7 +191,7 @@ func TestBusyServicesLeaveSparesForOthers(t *testing.T) {
 }
 
 func TestSparesFollowDemand(t *testing.T) {
-	n := &network{patience: 5 * time.Second}
+	n := &network{most: 64, patience: 5 * time.Second}
 	simulate(t, n, func(t *testing.T) {
 		n.load(t, "a", 16, 1)
 		for range 5 {
@@ -215,7 +216,7 @@ func TestSparesFollowDemand(t *testing.T) {
 
 func TestSparesFreeAServersWorkers(t *testing.T) {
 	for _, workers := range []int{1, 4, 16, 20} {
-		n := &network{patience: time.Minute}
+		n := &network{most: 64, patience: time.Minute}
 		simulate(t, n, func(t *testing.T) {
 			n.workers = make(chan struct{}, workers)
 			if took := n.load(t, "a", min(workers, 16), 20); took > maxHandshake+2*(handshakes+roundTrip) {
@@ -228,30 +229,35 @@ func TestSparesFreeAServersWorkers(t *testing.T) {
 	}
 }
 
-func TestSparesFailNoRequestAtAConnectionLimit(t *testing.T) {
-	for limit := int64(16); limit < 40; limit++ {
-		n := &network{patience: time.Minute, limit: limit}
+func TestALimitNeedsRoomOnlyForTheAllowedSpares(t *testing.T) {
+	for most, room := range map[int]int64{0: 3, 8: 8} {
+		n := &network{most: most, patience: time.Minute, limit: 16 + room}
 		simulate(t, n, func(t *testing.T) {
-			if n.load(t, "a", 16, 20); n.requests.Load() != 16*20 {
-				t.Errorf("with a limit of %d, the service got %d requests", limit, n.requests.Load())
+			for range 5 {
+				if n.load(t, "a", 16, 1); n.settled() != room {
+					t.Errorf("%d spares, not %d", n.open.Load(), room)
+				}
 			}
 		})
 	}
 }
 
-func TestSparesReturnInStepsAfterAShortage(t *testing.T) {
-	n := &network{patience: time.Minute}
+func TestSparesPauseAfterARefusedConnection(t *testing.T) {
+	n := &network{patience: time.Minute, limit: 2 * few}
 	simulate(t, n, func(t *testing.T) {
-		n.load(t, "a", 16, 1)
-		n.Yield("a")
-		for _, step := range []struct {
-			pause time.Duration
-			want  int64
-		}{{0, 0}, {pausedFor, few}, {cappedFor, 16}} {
-			time.Sleep(step.pause)
-			if n.load(t, "a", 16, 1); n.settled() != step.want {
-				t.Errorf("%d spares after %s", n.open.Load(), step.pause)
+		n.open.Add(few + 1) // other clients
+		for range 2 {
+			if n.call(t, "a"); n.settled() != few+1 {
+				t.Errorf("a crowded service has %d connections", n.open.Load())
 			}
+		}
+		n.open.Add(-few - 1)
+		if n.call(t, "a"); n.settled() != 0 {
+			t.Errorf("%d spares during the pause", n.open.Load())
+		}
+		time.Sleep(pausedFor)
+		if n.call(t, "a"); n.settled() != few {
+			t.Errorf("%d spares after the pause", n.open.Load())
 		}
 	})
 }

@@ -97,11 +97,14 @@ func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes 
 	}
 	defer endHTTP1()
 	current, old := &laptop{hexrd: hexrd}, &laptop{hexrd: released}
-	defer func() { err = errors.Join(err, current.close(ctx), old.close(ctx)) }()
-	if err := errors.Join(current.start(ctx, nodes, near, far, http1), old.start(ctx, nodes, near, far, http1)); err != nil {
+	tuned := &laptop{hexrd: hexrd, env: []string{"HEXRD_MAX_SPARES=64"}}
+	defer func() { err = errors.Join(err, current.close(ctx), tuned.close(ctx), old.close(ctx)) }()
+	if err := errors.Join(current.start(ctx, nodes, near, far, http1), tuned.start(ctx, nodes, http1), old.start(ctx, nodes, near, far, http1)); err != nil {
 		return err
 	}
-	steps := []step{r.call("http1", current.route, http1Host, 16), r.call("direct http1", http1.direct(), http1Host, 16)}
+	steps := []step{
+		r.call("http1", current.route, http1Host, 16), r.call("direct http1", http1.direct(), http1Host, 16), r.call("spares", tuned.route, http1Host, 16),
+	}
 	for _, callers := range []int{1, 16} {
 		steps = append(steps,
 			r.call("direct", far.direct(), farHost, callers), r.call("far", current.route, farHost, callers),
@@ -122,7 +125,8 @@ func (r *run) brokerRows() []row {
 	return []row{
 		r.micros("p50 at 40 ms, 1 caller", "far 1 p50").against("direct", r.ratios("far 1 p50", "direct 1 p50")...).atMost(1.06),
 		r.micros("p50 at 40 ms, 16 callers", "far 16 p50").against("direct", r.ratios("far 16 p50", "direct 16 p50")...).atMost(1.1),
-		r.micros("p50 at 40 ms, 16 callers, HTTP/1.1 service", "http1 16 p50").against("direct", r.ratios("http1 16 p50", "direct http1 16 p50")...).atMost(1.25),
+		r.micros("p50 at 40 ms, 16 callers, HTTP/1.1 service", "http1 16 p50").against("direct", r.ratios("http1 16 p50", "direct http1 16 p50")...),
+		r.micros("the same with `--max-spares 64`", "spares 16 p50").against("direct", r.ratios("spares 16 p50", "direct http1 16 p50")...).atMost(1.25),
 		r.rate("no delay, 1 caller", "near 1").against("0.3.0", r.ratios("near 1", "released 1")...).atLeast(1.25),
 		r.rate("no delay, 16 callers", "near 16").against("0.3.0", r.ratios("near 16", "released 16")...).atLeast(1.25),
 		row{Name: "client errors", Value: float64(r.errors)}.atMost(0),

@@ -19,10 +19,10 @@ import (
 // the command line, so that a released hexrd can run it too.
 type laptop struct {
 	hexrd string
+	env   []string // start adds to it
 	route route
 
 	home    string
-	env     []string
 	running []*exec.Cmd
 	input   io.Closer // of the program, which exits when it closes
 }
@@ -49,10 +49,10 @@ func (l *laptop) start(ctx context.Context, nodes int, sites ...site) (err error
 	if err := os.WriteFile(ca, cas, 0o600); err != nil {
 		return err
 	}
-	l.env = []string{
-		"HOME=" + l.home, "PATH=" + os.Getenv("PATH"), "HEXRD_UPSTREAM_CA=" + ca, "HEXRD_PRIVATE=127.0.0.1/32",
-		"HEXRD_CONNECT_TO=" + strings.Join(connectTo, ","),
-	}
+	l.env = append(l.env,
+		"HOME="+l.home, "PATH="+os.Getenv("PATH"), "HEXRD_UPSTREAM_CA="+ca, "HEXRD_PRIVATE=127.0.0.1/32",
+		"HEXRD_CONNECT_TO="+strings.Join(connectTo, ","),
+	)
 	if err := l.startCluster(ctx, nodes); err != nil {
 		return err
 	}

@@ -22,6 +22,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/trust"
 )
 
+// The range of --max-spares.
+const fewestSpares, mostSpares = 3, 64
+
 // AddFlags adds the flags that FromFlags reads.
 func AddFlags(f *pflag.FlagSet) {
 	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
@@ -30,6 +33,7 @@ func AddFlags(f *pflag.FlagSet) {
 	f.String("upstream-proxy", "", "http, https or socks5 URL of a proxy for HTTPS services; if it has a password, set "+egress.URLEnv+" instead")
 	f.String("upstream-no-proxy", "", "hosts, domains and CIDRs to reach without that proxy, as in NO_PROXY")
 	f.Bool("upstream-proxy-dns", false, "let that proxy resolve host names; only it can then refuse those with private addresses")
+	f.Int("max-spares", fewestSpares, "most connections to open in advance to each HTTP/1.1 service, up to 64; they can count against its limits")
 	f.Bool("laptop", false, "set by the dev cluster: allow for VPN clients, and proxies that accept only names")
 	f.String("laptop-cas", "", "set by the dev cluster: the CAs of the run's shell")
 	f.Lookup("laptop").Hidden, f.Lookup("laptop-cas").Hidden = true, true
@@ -77,6 +81,9 @@ func FromFlags(f *pflag.FlagSet) (broker.Upstream, error) {
 	err := u.Proxy.Validate()
 	if err != nil {
 		return u, fmt.Errorf("--upstream-proxy: %w", err)
+	}
+	if u.MaxSpares, _ = f.GetInt("max-spares"); u.MaxSpares < fewestSpares || u.MaxSpares > mostSpares {
+		return u, fmt.Errorf("--max-spares %d: use a number from %d to %d", u.MaxSpares, fewestSpares, mostSpares)
 	}
 	u.Dev, _ = f.GetBool("laptop")
 	u.CAs, err = ExtraCAs(f, "upstream-ca")
