@@ -161,7 +161,7 @@ func TestHTTP(t *testing.T) {
 		{"put to limit", provisioner, "PUT", "/v1/secrets/capped", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","value":"sk-1234567890",` +
 			`"binding":{"targets":[{"host":"a.example","place":"bearer"}]}}`, 200, `"version":1`},
 		{"limit", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","requests":5,"per":"day"}`, 200, `"requests":5`},
-		{"describe with a limit", provisioner, "GET", "/v1/secrets/capped:describe?scope=spiffe://hexr.cloud/agent/acme/capped/*", "", 200, `"agents":[]`},
+		{"describe with a limit", provisioner, "GET", "/v1/secrets/capped:describe?scope=spiffe://hexr.cloud/agent/acme/capped/*", "", 200, `"agents":[{"name":"capped","requests":0}]`},
 		{"limit without a change", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*"}`, 400, "give requests"},
 		{"lift", provisioner, "POST", "/v1/secrets/capped:limit", `{"scope":"spiffe://hexr.cloud/agent/acme/capped/*","requests":0}`, 200, `{"path"`},
 		{"put of a role", provisioner, "PUT", "/v1/secrets/cloud/aws", `{"scope":"spiffe://hexr.cloud/agent/acme/bot/*",` +

@@ -15,7 +15,7 @@ const (
 )
 
 // counter counts the uses of a capped record in the current window. Each agent has one row for all its roles, since it can make up
-// new ones. One more row lists the busiest agents for describe.
+// new ones, and for all copies of the path, since it can name their scopes. One more row lists the tenant's busiest agents.
 type counter struct {
 	t      Tx
 	r      *record
@@ -29,7 +29,7 @@ func (x *access) counterOf(r *record) counter {
 
 // key starts with the window's end, so that ended windows form one range.
 func (c counter) key(agent string) []byte {
-	name := c.t.Opaque(domainCount, c.r.scope.String(), c.r.path, c.r.head.GetLimit().GetPer(), agent)
+	name := c.t.Opaque(domainCount, c.r.scope.Tenant, c.r.path, c.r.head.GetLimit().GetPer(), agent)
 	return append(binary.BigEndian.AppendUint64(nil, uint64(c.endsAt)), name...)
 }
 
@@ -60,16 +60,20 @@ func (c counter) take(agent string) bool {
 	return true
 }
 
-// visibleCounts shows an agent its own count, and other callers the busiest agents. It returns nil for a record without a cap.
+// visibleCounts shows an agent its own count, and other callers the busiest agents in the record's scope. It returns nil for a
+// record without a cap.
 func (x *access) visibleCounts(r *record) *fsmpb.Counts {
 	if r.head.GetLimit().GetRequests() == 0 {
 		return nil
 	}
-	c := x.counterOf(r)
+	c, agent := x.counterOf(r), r.scope.Agent
 	if x.caller.Class == ClassAgent {
-		return &fsmpb.Counts{EndsAt: c.endsAt, Agents: []*fsmpb.Count{c.of(x.caller.Agent)}}
+		agent = x.caller.Agent
 	}
-	return c.busiest()
+	if agent == "" {
+		return c.busiest()
+	}
+	return &fsmpb.Counts{EndsAt: c.endsAt, Agents: []*fsmpb.Count{c.of(agent)}}
 }
 
 // dropEndedCounts deletes rows that nothing reads any more, because log time never runs backwards.

@@ -137,10 +137,28 @@ func TestNarrowerCopiesInheritALimit(t *testing.T) {
 	b.One(provID, put("k", researScope, "v"), ok)
 	b.uses(researID, ok, ok, full)
 	b.One(provID, bind("k", agentScope, "v", toHosts("a")), ok)
-	b.uses(mainID, ok, ok, full)
+	b.uses(mainID, full)
 	b.One(provID, capAt(agentScope, 0, ""), ok)
 	b.One(provID, put("k", agentScope, "v"), ok) // only the first put inherits
 	b.uses(mainID, ok)
+}
+
+func TestCopiesShareAnAgentsCount(t *testing.T) {
+	b := cappedCluster(t, tenantScope, "day")
+	b.uses(mainID, ok)
+	b.One(provID, put("k", agentScope, "v"), ok)
+	b.uses(mainID, ok, full)
+	ofTenant := use("k", "a.example", "/")
+	ofTenant.GetUse().Scope = tenantScope
+	b.One(mainID, ofTenant, full)
+	b.One(provID, capAt(agentScope, 3, "day"), ok)
+	b.uses(mainID, ok, full)
+	b.uses(otherID, ok, ok, full)
+
+	own := b.One(provID, &fsmpb.Access{Op: &fsmpb.Access_Describe{Describe: &fsmpb.Describe{Path: "k", Scope: agentScope}}}, ok)
+	if got := own.GetSecret().GetCounts().GetAgents(); len(got) != 1 || !proto.Equal(got[0], &fsmpb.Count{Agent: "bot", Requests: 3}) {
+		t.Errorf("the agent's copy shows %v", got)
+	}
 }
 
 func TestCountsShowTheBusiestAgents(t *testing.T) {

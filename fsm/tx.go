@@ -28,7 +28,7 @@ const (
 	TableSiblings       Table = 'S' // opaque(agent, path) -> fsmpb.Siblings
 	TableDirectory      Table = 'D' // opaque(scope) + page -> fsmpb.Page
 	TableUsage          Table = 'U' // opaque(agent or tenant) -> fsmpb.Usage
-	tableCount          Table = 'N' // end of a window + opaque(record, window, agent) -> fsmpb.Count, or without an agent fsmpb.Counts
+	tableCount          Table = 'N' // end of a window + opaque(tenant, path, window, agent) -> fsmpb.Count, or without an agent fsmpb.Counts
 	TableRequestID      Table = 'q' // span of time + opaque(caller, request id) -> fsmpb.Remembered
 	TableSecretRequests Table = 'r' // opaque(tenant) -> fsmpb.SecretRequests
 	TableExpiry         Table = 'E' // time + opaque -> fsmpb.Expiry
