@@ -46,5 +46,8 @@ func warnOfCopies(ctx context.Context, cmd *cobra.Command, c *client.Client, pat
 		}
 		cmd.PrintErrf("hexrd: warning: %s has its own %s (%s), which %s. To remove it permanently, run `hexrd destroy %[2]s --all --scope '%[5]s'%s`\n",
 			shortScope(s.GetScope()), path, visibility.Of(s), why, s.GetScope(), callerFlags(cmd))
+		if limit := s.GetLimit(); limit != nil {
+			cmd.PrintErrf("hexrd: that would also remove its limit (%s). To keep the limit, put the new key into that scope instead\n", limit.Text())
+		}
 	}
 }

@@ -59,7 +59,7 @@ func runLimit(cmd *cobra.Command, args []string) error {
 		if options.ReadOnly != nil && *options.ReadOnly {
 			log.Say("the key now allows only GET, HEAD and git's fetch. GraphQL stops working, and so does much of `gh`")
 		}
-		sayUncovered(ctx, c, log, resp)
+		sayUncovered(ctx, c, log, resp, callerFlags(cmd))
 		return nil
 	})
 }
@@ -89,7 +89,7 @@ func limitOptions(flags *pflag.FlagSet) (o client.LimitOptions, _ error) {
 }
 
 // sayUncovered names the copies that the same agents can use under another limit, or none.
-func sayUncovered(ctx context.Context, c *client.Client, log *notice.Log, set *hexrv1.SetLimitResponse) {
+func sayUncovered(ctx context.Context, c *client.Client, log *notice.Log, set *hexrv1.SetLimitResponse, callerFlags string) {
 	copies, err := calls.OverlappingCopies(ctx, c, set.GetPath(), set.GetScope())
 	if err != nil {
 		log.Say("the limit was changed, but hexrd could not look for copies that it does not cover: %v", err)
@@ -98,7 +98,7 @@ func sayUncovered(ctx context.Context, c *client.Client, log *notice.Log, set *h
 		switch {
 		case proto.Equal(s.GetLimit(), set.GetLimit()):
 		case s.GetBinding() == nil:
-			log.Say("not covered: the copy in %s is not hidden. To remove it, run `hexrd destroy %s --all --scope '%[1]s'`", s.GetScope(), s.GetPath())
+			log.Say("not covered: the copy in %s is not hidden. To remove it, run `hexrd destroy %s --all --scope '%[1]s'%[3]s`", s.GetScope(), s.GetPath(), callerFlags)
 		default:
 			log.Say("not covered: the copy in %s (%s). To change it too, repeat this command with --scope '%[1]s' as its only scope flag", s.GetScope(), s.GetLimit().Text())
 		}

@@ -31,7 +31,9 @@ func TestLimit(t *testing.T) {
 		{ann, "put k --agent acme/crew", true, ""},
 
 		{ann, "limit k --agent acme/crew --read-only", true, `GraphQL.*\n.*acme/\* \(no limit\).*\n$`},
-		{ann, "limit k --tenant acme --requests 5/day", true, `acme/bot/\* is not hidden.*\n.*acme/crew/\* \(read-only\)`},
+		{ann, "put k --tenant acme", true, `hexrd destroy.*\n.*also remove its limit \(read-only\)`},
+		{ann, "put k --agent acme/crew", true, ""},
+		{ann, "limit k --tenant acme --requests 5/day", true, `acme/bot/\* is not hidden.* --addr .* --socket .*\n.*acme/crew/\* \(read-only\)`},
 		{ann, "destroy k --all --scope " + scope + "bot/*", true, ""},
 		{ann, "limit k --requests 5/day --scope " + scope + "crew/*", true, "k: 5/day for each agent, read-only\n"},
 		{ann, "limit k --agent acme/crew --read-only=false", true, "^k: 5/day for each agent\n$"},
