@@ -8,6 +8,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 func TestCapCoversCachedAccessTokens(t *testing.T) {
@@ -29,5 +30,39 @@ func TestCapCoversCachedAccessTokens(t *testing.T) {
 	}
 	if want := []int{http.StatusOK, http.StatusOK, http.StatusOK, http.StatusForbidden, http.StatusForbidden}; !slices.Equal(got, want) || p.refreshes.Load() != 1 {
 		t.Errorf("got %v after %d refreshes, want %v after 1", got, p.refreshes.Load(), want)
+	}
+}
+
+func TestWebSocketCountsOnce(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	checks := &countedChecks{Client: s.Client(brokerPath)}
+	b := New(Config{Vault: checks, ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond})
+	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
+	s.base = s.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY"
+	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") != "" {
+			echoLines(w)
+		}
+	})
+	limit := client.LimitOptions{Scope: ownScope, Requests: new(uint64(2)), Per: "month"}
+	if _, err := s.Client("/hexr/provisioner/acme/ann").SetLimit(t.Context(), "api-keys/openai", limit); err != nil {
+		t.Fatal(err)
+	}
+	month := time.Now().UTC().Month()
+	socket := openWebSocket(t, s)
+	for _, want := range []int{http.StatusOK, http.StatusForbidden} {
+		before := checks.begun.Load()
+		testcluster.Until(t, "a whole check", func() bool { return checks.begun.Load() > before+1 })
+		_, _ = socket.WriteString("ping\n")
+		_ = socket.Flush()
+		if _, err := socket.ReadString('\n'); err != nil {
+			t.Fatalf("the cap closed the WebSocket: %v", err)
+		}
+		r := request(t, "GET", s.base+"/api.openai.com/v1/x", "")
+		r.Header.Set("Authorization", Placeholder("api-keys/openai"))
+		if got := send(t, r).status; got != want && time.Now().UTC().Month() == month {
+			t.Errorf("a request beside the WebSocket got %d, want %d", got, want)
+		}
 	}
 }

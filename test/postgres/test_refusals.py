@@ -141,6 +141,19 @@ def test_roles_keep_their_shared_login(db: Database) -> None:
         assert conn.execute("select current_user").fetchone() == ("bot",)
 
 
+def test_a_session_counts_once(db: Database) -> None:
+    db.put("db/app", scope="--agent acme/capped")
+    url, month = open_front(db, "capped"), time.gmtime().tm_mon
+    db(f"{PROVISIONER} limit db/app --requests 2/month --agent acme/capped")
+    with psycopg.connect(url) as first:
+        for _ in range(3):
+            first.execute("select 1")
+        psycopg.connect(url).close()
+        third = db(f"psql '{url}' -c 'select 1' 2>&1 || true")
+        assert "LIMIT_REACHED" in third or time.gmtime().tm_mon != month
+        assert first.execute("select 1").fetchone() == (1,)
+
+
 def test_a_session_outlives_the_leader(db: Database) -> None:
     with psycopg.connect(open_front(db, "steady")) as conn:
         db("hexrd dev kill leader")
