@@ -86,3 +86,25 @@ def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
     assert only_line.startswith("hexrd: running as agent dev/shop, ")
     assert [key for key, _ in laptop.received] == [KEY, f"{KEY}2"]
     assert laptop.users()[-2:] == ["shop/main"] * 2
+
+
+def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
+    shown = commands("docs/keys.md")
+    first = next(i for i, command in enumerate(shown) if "--all-scopes" in command)
+    copies, users, *replace = shown[first:]
+    call = """hexrd run -- sh -c 'curl -fsS -d {} -H "Authorization: Bearer $OPENAI_API_KEY" $OPENAI_BASE_URL/chat/completions'"""
+    call_from_both = f"cd shop; {call}; cd ../blog; {call}"
+
+    with open_laptop(tmp_path_factory.mktemp("home")) as laptop:  # the tenant's key would reach other tests
+        laptop.sh(f"mkdir shop blog; cd shop; echo OPENAI_API_KEY={KEY} > .env; hexrd run --import .env -- rm .env")
+        laptop.put("*", "OPENAI_API_KEY", KEY, "--broker openai")
+        laptop.sh(call_from_both)
+
+        assert re.findall(r"/agent/(\S+)", laptop.sh(f"cd shop; {copies}").stdout) == ["dev/*", "dev/shop/*"]
+        assert re.findall(r"(\w+)/main +use", laptop.sh(f"cd shop; {users}").stdout) == ["shop", "blog"]
+        for flags in ("", "--tenant dev"):
+            for command in replace:
+                laptop.sh(f"cd shop; echo {KEY}2 | {command} {flags}")
+        laptop.sh(call_from_both)
+
+    assert [key for key, _ in laptop.received] == [KEY, KEY, f"{KEY}2", f"{KEY}2"]
