@@ -18,9 +18,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// chooseSandbox sets r.plan, once the caller is known.
-func (r *run) chooseSandbox() (err error) {
-	flags, projects := r.Sandbox.From(r.place.Dir), r.place.Nearest()
+// chooseSandbox decides whether the run has a sandbox, once the caller is known.
+func (r *run) chooseSandbox() error {
+	flags := r.Sandbox.From(r.place.Dir)
 	remembered, isRemembered := r.place.Projects.SandboxFor(r.place.Dir, caller.AgentOf(r.ids))
 	for _, line := range sandbox.MissedReports(r.place.Dir) {
 		r.Caller.Say("%s", line)
@@ -44,11 +44,24 @@ func (r *run) chooseSandbox() (err error) {
 	case isRemembered:
 		r.explain(remembered)
 	}
-	// The agent may come from the name of a project's subdirectory, or from the program's source.
+	if err := r.checkAgentChoice(remembered); err != nil {
+		return err
+	}
+	return r.planSandbox(remembered, flags)
+}
+
+// checkAgentChoice refuses an agent that a sandboxed program could have chosen, by naming a subdirectory or editing the source.
+func (r *run) checkAgentChoice(remembered dev.Remembered) error {
+	projects := r.place.Nearest()
 	editable := len(projects.Explicit()) > 0 || remembered.Root != r.place.Dir || r.declared && caller.AgentOf(r.ids) != caller.DirectoryAgent()
 	if _, own := projects.Of(caller.AgentOf(r.ids)); r.As == "" && r.ids != "" && !own && editable {
 		return exit.Usagef("a sandboxed program can edit the files that chose its agent, and this one is not the project's. To confirm it, add --as %s", hexrv1.Printable(r.ids))
 	}
+	return nil
+}
+
+// planSandbox sets r.plan from the project's flags and this run's.
+func (r *run) planSandbox(remembered dev.Remembered, flags dev.Sandbox) (err error) {
 	cfg := sandbox.Config{
 		Sandbox: remembered.Existing().Plus(flags), SparePorts: remembered.Minus(flags).Publish, Project: r.place.Dir, WorkDir: r.place.Dir,
 		Cluster: []string{caller.Absolute(r.who.DevDir), dev.DefaultDir(), filepath.Dir(strings.TrimPrefix(r.who.WorkloadAPI(), "unix://"))},
