@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/compose"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 )
@@ -32,6 +33,10 @@ The dev cluster keeps the file current, until "hexrd project forget".`,
 			if containers {
 				file = front.DockerEnvFile()
 				o.Caller.Say("start a container with `%s IMAGE`", compose.RunCommand(front.Dir))
+				if names := front.NotInDockerEnvFile(); len(names) > 0 {
+					o.Caller.Say("warning: docker reads only short, single lines from the file, so it lacks %s. "+
+						"Start that command with `hexrd run --`, and add `-e NAME` for each", notice.ShortList(names))
+				}
 			}
 			return outputOf(cmd).one(map[string]string{"file": file}, "%s", file)
 		},

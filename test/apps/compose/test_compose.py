@@ -133,6 +133,14 @@ def test_docker_run_verifies_the_front(sh: Shell) -> None:
     sh(f'{run} tides python3 -c "import asyncio, asyncpg, os, ssl; asyncio.run({connect})"')
 
 
+def test_docker_run_names_what_its_file_cannot_hold(sh: Shell) -> None:
+    sh("""echo 'OPENAI_BASE_URL=https://api.openai.com/v1\nINTRO="see\n${OPENAI_BASE_URL}"' >> .env && """ + IMPORT)
+    said = sh("hexrd project env --containers 2>&1")
+    assert "so it lacks INTRO." in said
+    [run] = re.findall("`(docker run .*) IMAGE`", said)
+    assert sh(f"hexrd run -- {run} -e INTRO tides " + python("os.environ['INTRO']")) == "see\nhttps://api.openai.com/v1\n"
+
+
 def test_services_keep_their_settings(sh: Shell) -> None:
     own = {"NODE_OPTIONS": "--title=a$$b", "no_proxy": "own.example", "DATABASE_URL": None}
     node = {"environment": own, "volumes": ["${HEXRD_APPS}/tools:/tools:ro"], "profiles": ["tools"]}

@@ -1,6 +1,7 @@
 package lasting
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
@@ -92,7 +94,7 @@ func (f *front) writeFiles() error {
 		if f.isCommentedOut(name) {
 			commentedOut = fmt.Appendf(commentedOut, "%s=%s\n", name, quote(f.vars[name]))
 		}
-		if !strings.Contains(f.vars[name], "\n") {
+		if fitsDockerEnvFile(name, f.vars[name]) {
 			raw = fmt.Appendf(raw, "%s=%s\n", name, f.vars[name])
 		}
 	}
@@ -103,6 +105,17 @@ func (f *front) writeFiles() error {
 		}
 	}
 	return replace(f.dir.EnvFile(), quoted)
+}
+
+// fitsDockerEnvFile reports whether docker, which scans lines of UTF-8 and has no quotes, would read a value unchanged.
+func fitsDockerEnvFile(name, value string) bool {
+	line := name + "=" + value
+	return !strings.Contains(line, "\n") && !strings.HasSuffix(line, "\r") && utf8.ValidString(line) && len(line) < bufio.MaxScanTokenSize
+}
+
+// NotInDockerEnvFile returns the names of the variables that DockerEnvFile cannot hold.
+func (f Front) NotInDockerEnvFile() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.Vars)), func(name string) bool { return fitsDockerEnvFile(name, f.Vars[name]) })
 }
 
 // replace leaves an unchanged file alone, because direnv reloads whenever it is written.
