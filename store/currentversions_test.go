@@ -32,8 +32,8 @@ func TestCacheIsBounded(t *testing.T) {
 // TestRowCacheIsBounded: rows of all sizes come and go, and what is held is what was put last.
 func TestRowCacheIsBounded(t *testing.T) {
 	c := newRowCache()
-	name := func(n int) string {
-		return string(rune(fsm.TableUsage)) + string(binary.BigEndian.AppendUint64(nil, uint64(n)))
+	name := func(n int) rowID {
+		return rowID{fsm.TableUsage, string(binary.BigEndian.AppendUint64(nil, uint64(n)))}
 	}
 	for n := range 10_000 {
 		row := make([]byte, n*7%(cachedRow+100))

@@ -55,17 +55,17 @@ func (w watcher) wake() {
 }
 
 // wake wakes the watchers of every change log among the keys that an entry wrote.
-func (ws *watchers) wake(written []string) {
+func (ws *watchers) wake(written []rowID) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if len(ws.all) == 0 {
 		return
 	}
-	for _, full := range written {
-		if fsm.Table(full[0]) != fsm.TableChangeLog {
+	for _, id := range written {
+		if id.table != fsm.TableChangeLog {
 			continue
 		}
-		for w := range ws.all[full[1:]] {
+		for w := range ws.all[id.key] {
 			w.wake()
 		}
 	}

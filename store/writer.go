@@ -15,24 +15,29 @@ import (
 
 var deterministic = proto.MarshalOptions{Deterministic: true}
 
+// scratchSize is room for the encoded rows of most entries, in bytes.
+const scratchSize = 128 << 10
+
 // cache is what Apply keeps in memory of the database between two entries.
 type cache struct {
 	current  currentVersions
 	rows     *rowCache
 	requests requestFilter
+	scratch  []byte // empty; each writer encodes its rows into the capacity, over those of the one before
 }
 
 func newCache(requests requestFilter) *cache {
-	return &cache{current: currentVersions{}, rows: newRowCache(), requests: requests}
+	return &cache{current: currentVersions{}, rows: newRowCache(), requests: requests, scratch: make([]byte, 0, scratchSize)}
 }
 
 // writer is the transaction of one entry. It buffers writes in memory until commit, and its reads see them.
 type writer struct {
 	reader
 	cache   *cache
-	pending map[string][]byte // by table and key; nil: deleted
+	pending map[rowID][]byte // nil: deleted
+	room    []byte           // empty, with the capacity that follows the last encoded row
 	ranges  []deletion
-	written []string // the keys of pending, once it has committed
+	written []rowID  // the keys of pending, once it has committed
 	erased  [][]byte // those of them that are to leave the disk soon
 	failed  error    // the first error
 }
@@ -44,7 +49,7 @@ type deletion struct {
 }
 
 func newWriter(r reader, c *cache) *writer {
-	return &writer{reader: r, cache: c, pending: map[string][]byte{}}
+	return &writer{reader: r, cache: c, pending: map[rowID][]byte{}, room: c.scratch}
 }
 
 func (w *writer) fail(err error) {
@@ -55,7 +60,7 @@ func (w *writer) fail(err error) {
 
 // Get implements fsm.Tx, as the exported methods below do.
 func (w *writer) Get(t fsm.Table, key []byte, m proto.Message) bool {
-	row := w.row(string(rune(t)) + string(key))
+	row := w.row(t, key)
 	if row == nil || m == nil {
 		return row != nil
 	}
@@ -67,22 +72,23 @@ func (w *writer) Get(t fsm.Table, key []byte, m proto.Message) bool {
 }
 
 // row is an opened row, or nil where there is none.
-func (w *writer) row(key string) []byte {
-	if row, ok := w.pending[key]; ok {
+func (w *writer) row(t fsm.Table, key []byte) []byte {
+	id := rowID{t, string(key)}
+	if row, ok := w.pending[id]; ok {
 		return row
 	}
-	if fsm.Table(key[0]) == fsm.TableRequestID && !w.cache.requests.mayContain([]byte(key[1:])) {
+	if t == fsm.TableRequestID && !w.cache.requests.mayContain(key) {
 		return nil
 	}
-	if row, ok := w.cache.rows.get(key); ok {
+	if row, ok := w.cache.rows.get(id); ok {
 		return row
 	}
-	row, err := w.raw([]byte(key))
+	row, err := w.raw(fullKey(t, key))
 	if err != nil {
 		w.fail(err)
 		return nil
 	}
-	w.cache.rows.put(key, row)
+	w.cache.rows.put(rowID{t, string(key)}, row) // not id, or every read would allocate it
 	return row
 }
 
@@ -101,19 +107,20 @@ func (w *writer) Current(record []byte) *fsmpb.Head {
 
 // Set a row.
 func (w *writer) Set(t fsm.Table, key []byte, m proto.Message) {
-	row, err := deterministic.MarshalAppend([]byte{}, m)
+	row, err := deterministic.MarshalAppend(w.room, m)
 	if err != nil {
 		w.fail(fmt.Errorf("%w: a row cannot be encoded", fsm.ErrCorrupt))
 		return
 	}
+	w.room = row[len(row):]
 	if h, ok := m.(*fsmpb.Head); ok {
 		w.cache.current.keep(key, h)
 	}
-	w.pending[string(rune(t))+string(key)] = row
+	w.pending[rowID{t, string(key)}] = row
 }
 
 // Delete a row; heads are never deleted.
-func (w *writer) Delete(t fsm.Table, key []byte) { w.pending[string(rune(t))+string(key)] = nil }
+func (w *writer) Delete(t fsm.Table, key []byte) { w.pending[rowID{t, string(key)}] = nil }
 
 // Erase a row.
 func (w *writer) Erase(t fsm.Table, key []byte) {
@@ -133,7 +140,7 @@ func (w *writer) Due(by int64, most int) (keys [][]byte, more bool) {
 	bounds := tableBounds(fsm.TableExpiry)
 	bounds.UpperBound = binary.BigEndian.AppendUint64([]byte{byte(fsm.TableExpiry)}, uint64(by)+1)
 	if err := w.scan(bounds, func(it *pebble.Iterator) (bool, error) {
-		if row, changed := w.pending[string(it.Key())]; changed && row == nil {
+		if row, changed := w.pending[rowID{fsm.TableExpiry, string(it.Key()[1:])}]; changed && row == nil {
 			return true, nil
 		}
 		if more = len(keys) == most; !more {
@@ -153,9 +160,9 @@ func (w *writer) commit(db *pebble.DB) error {
 	}
 	batch := db.NewBatch()
 	defer func() { _ = batch.Close() }()
-	w.written = slices.Sorted(maps.Keys(w.pending)) // neighbours are found faster
-	for _, key := range w.written {
-		if err := w.stage(batch, []byte(key), w.pending[key]); err != nil {
+	w.written = slices.SortedFunc(maps.Keys(w.pending), rowID.compare) // neighbours are found faster
+	for _, id := range w.written {
+		if err := w.stage(batch, fullKey(id.table, []byte(id.key)), w.pending[id]); err != nil {
 			return err
 		}
 	}
@@ -170,11 +177,11 @@ func (w *writer) commit(db *pebble.DB) error {
 	if err := db.Apply(batch, pebble.NoSync); err != nil {
 		return fmt.Errorf("write store: %w", err)
 	}
-	for _, key := range w.written {
-		if fsm.Table(key[0]) == fsm.TableRequestID {
-			w.cache.requests.add([]byte(key[1:]))
+	for _, id := range w.written {
+		if id.table == fsm.TableRequestID {
+			w.cache.requests.add([]byte(id.key))
 		}
-		w.cache.rows.written(key, w.pending[key])
+		w.cache.rows.written(id, w.pending[id])
 	}
 	return nil
 }
