@@ -107,3 +107,27 @@ func TestSSHRefusalsChangeNothing(t *testing.T) {
 	hexrd(0, "install one --ssh b --replace")
 	keyOnHost(t, "one", "b")
 }
+
+func TestAHostThatSharesTheDirectoryKeepsItsKey(t *testing.T) {
+	hexrd := agentHosts(t)
+	if err := os.Symlink("..", "hosts/self"); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range []string{"install one --ssh self", "cert renew"} {
+		hexrd(0, args)
+		if _, err := tls.LoadX509KeyPair("one/cert.pem", "one/key.pem"); err != nil {
+			t.Fatalf("%s: %v", args, err)
+		}
+	}
+}
+
+func TestAHostThatLosesItsRenewalsIsNamed(t *testing.T) {
+	hexrd := agentHosts(t)
+	hexrd(0, "install one --ssh a")
+	if err := os.CopyFS("hosts/b", os.DirFS("hosts/a")); err != nil {
+		t.Fatal(err)
+	}
+	if out := hexrd(0, "install one --ssh b"); !strings.Contains(out, "renewals no longer go to a.") {
+		t.Error(out)
+	}
+}

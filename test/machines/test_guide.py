@@ -64,6 +64,10 @@ def test_changing_a_service(sh):
     sh("ssh root@apps hexrd install /etc/hexrd-broker -- broker")
 
 
+def test_another_kind_of_command_leaves_the_archive_alone(sh):
+    assert "To run both" in sh("hexrd install archive --ssh root@node1 -- audit witness --every 10m", code=2)
+
+
 def test_a_service_keeps_its_credentials_private(sh):
     install = "ssh root@apps hexrd install /etc/hexrd-broker"
     sh("ssh root@apps ln -s /etc/shadow /etc/hexrd-broker/link")
@@ -174,6 +178,8 @@ def test_a_copied_directory_is_taken_over_with_sudo(sh):
     same_key = "cmp -s copied.key machines/node2/etc/hexrd-keysync/key.pem"
     sh(f"cp keysync2/key.pem copied.key && {same_key}")
     assert "sudo without a password" in sh(f"hexrd install keysync2 --ssh crew@node2 {CA_KEY}", code=1)
+    advice = re.search("`(systemctl .*)`", sh(f"hexrd install keysync2 --ssh ops@node2 {CA_KEY}", code=2))[1]
+    assert '"oidc" "sync"' in sh(f"ssh root@node2 {advice}")
     sh(f"hexrd install keysync2 --ssh ops@node2 {CA_KEY} -- oidc sync && ! {same_key}")
     sh("hexrd cert list | grep '^keysync2 .* ops@node2$'")
     sh("ssh root@node2 systemctl disable --now hexrd@keysync && rm -r keysync2")

@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Certify returns a certificate like c, as PEM, for a PKIX public key that was made elsewhere. A ttl of zero keeps c's lifetime.
@@ -32,13 +34,19 @@ func (c Certificate) HasKey() bool {
 	return err == nil
 }
 
-// Supersede replaces the certificate with one from Certify, and deletes the private key, which no longer matches.
+// Supersede replaces the certificate with one from Certify, and deletes the private key, which no longer matches. It does match if
+// the host shares this directory, and then it is the only copy.
 func (c Certificate) Supersede(cert []byte) (Certificate, error) {
 	next, err := write(c.Dir, map[string][]byte{CertFile: cert})
 	if err != nil {
 		return c, err
 	}
-	if err := os.Remove(filepath.Join(c.Dir, KeyFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	keyFile := filepath.Join(c.Dir, KeyFile)
+	key, _ := textfile.ReadRegular(keyFile)
+	if _, mismatch := certpem.KeyPair(cert, key); mismatch == nil {
+		return next, nil
+	}
+	if err := os.Remove(keyFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return next, err
 	}
 	return next, durable.SyncDir(c.Dir)

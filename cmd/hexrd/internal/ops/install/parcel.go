@@ -62,6 +62,11 @@ func (p Parcel) PublicCommand() (_ []string, hadLogin bool, _ error) {
 	return public, login != "", err
 }
 
+// Continues reports whether the parcel is for the same kind of service as an earlier command.
+func (p Parcel) Continues(command []string) bool {
+	return len(p.Command) == 0 || kindOf(p.Command) == kindOf(command)
+}
+
 // Presence is what a machine has of a parcel.
 type Presence struct {
 	Service   string // the name, if the parcel is for a service

@@ -71,7 +71,10 @@ func newDelivery(c Config, host string, what install.Config) (_ *delivery, err e
 		return nil, err
 	}
 	d.next = d.was
-	d.next.Host, d.parcel.Name = host, cmp.Or(what.Name, d.was.Name)
+	d.next.Host = host
+	if d.parcel.Continues(d.was.Command) { // `audit ship` must not take over the archive's unit
+		d.parcel.Name = cmp.Or(what.Name, d.was.Name)
+	}
 	if len(what.Addrs) > 0 {
 		d.next.Addrs = what.Addrs
 	}
@@ -107,10 +110,26 @@ func (d *delivery) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err != nil || d.DryRun {
-		return err
+	if err == nil && !d.DryRun {
+		err = d.record(ctx, o)
 	}
-	return d.record(ctx, o)
+	if err == nil && d.moves(offer.Found) { // a host that has the key may be the same one under a new name, or may have a copy
+		err = d.Show(install.Step{What: "note: renewals no longer go to " + d.recordedPlace() +
+			". If that is a separate installation, stop it, or give it another directory from `hexrd cert issue --name`"})
+	}
+	return err
+}
+
+// moves reports whether the record names another host or service.
+func (d *delivery) moves(found install.Presence) bool {
+	return d.was.Host != "" && (d.was.Host != d.host || d.was.Name != found.Service)
+}
+
+func (d *delivery) recordedPlace() string {
+	if d.was.Name == "" {
+		return d.was.Host
+	}
+	return d.was.Host + " (hexrd@" + d.was.Name + ")"
 }
 
 // identityOf leaves only the certificates in a parcel.
@@ -128,16 +147,19 @@ func identityOf(p install.Parcel) install.Parcel {
 func (d *delivery) decide(found install.Presence, publicKey []byte) (o order, err error) {
 	o = order{Parcel: d.parcel, NewKey: !found.HasKey || d.cert.HasKey(), DryRun: d.DryRun}
 	o.Parcel.Name = cmp.Or(o.Parcel.Name, found.Service)
-	switch elsewhere := d.was.Host != "" && (d.was.Host != d.host || d.was.Name != found.Service); {
-	case elsewhere && !found.HasKey && !d.parcel.Replace:
+	switch {
+	case d.moves(found) && !found.HasKey && !d.parcel.Replace:
 		return o, fmt.Errorf("%s is already installed on %s, where it would no longer be renewed. To move it, add --replace. "+
-			"To run both, get another directory from `hexrd cert issue --name`", d.cert.Dir, d.was.Host)
+			"To run both, get another directory from `hexrd cert issue --name`", d.cert.Dir, d.recordedPlace())
 	case d.renewal && (!found.Installed || !found.HasKey && !d.cert.HasKey()):
 		return o, fmt.Errorf("the host no longer has this certificate's key. To give it a new one, run `%s`", d.commandLine())
 	case d.renewal:
 		o.Parcel = identityOf(o.Parcel)
 	case found.Service != "" && !found.Installed:
 		o.Parcel, err = d.withRecordedSettings(o.Parcel)
+	case found.Service != "" && len(d.next.Command) == 0:
+		return o, fmt.Errorf("give the service's command after --, so that it is recorded for the host's replacement. "+
+			"On the host, `systemctl cat hexrd@%s` shows it", hexrv1.Printable(found.Service))
 	}
 	if err == nil && o.NewKey {
 		o.Parcel.Files[certdir.CertFile], err = d.certify(publicKey)
