@@ -19,6 +19,8 @@ import (
 // dryRunTTL is the lifetime of the certificate with which a host plans a dry run.
 const dryRunTTL = time.Minute
 
+var errInterrupted = errors.New("interrupted: it is safe to repeat the command")
+
 // Config is what the installations of one command share.
 type Config struct {
 	CAKey   string        // empty: in the CA's directory; read only if a host needs a new key
@@ -87,7 +89,12 @@ func newDelivery(c Config, host string, what install.Config) (_ *delivery, err e
 func (d *delivery) caDir() string { return filepath.Dir(d.cert.Dir) }
 
 // run changes the directory only after the host has succeeded, so it can be repeated after any failure.
-func (d *delivery) run(ctx context.Context) error {
+func (d *delivery) run(ctx context.Context) (err error) {
+	defer func() {
+		if err != nil && ctx.Err() != nil { // neither the host nor its program is to blame
+			err = errInterrupted
+		}
+	}()
 	s, err := openSession(ctx, d.Config, d.host, needsRoot(d.parcel))
 	if err != nil {
 		return err
