@@ -70,12 +70,16 @@ func TestRoutes(t *testing.T) {
 				return nil, try.call
 			}
 			var err error
+			begin := time.Now()
 			for err == nil && len(tries) > 0 {
 				_, err = call(t.Context(), client, do)
 				client.members.served()
 			}
 			if reasonOf(err) != c.reason || len(tries) > 0 {
 				t.Errorf("%s: %v, before %v", name, err, tries)
+			}
+			if took := time.Since(begin); name == "a majority is down" && took > 5*time.Second {
+				t.Errorf("%s: the error took %v", name, took)
 			}
 		})
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/server"
 )
 
-// TestNoQuorumIsSaid: two of three nodes are down. A client with the usual configuration hears so
-// within five seconds, and not that its time is over.
+// TestNoQuorumIsSaid: two of three nodes are down. A client with the usual configuration gets that error,
+// and does not wait the 12 s that it allows for an election. TestRoutes in package client pins its tries on a fake clock.
 func TestNoQuorumIsSaid(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3)
@@ -32,7 +32,7 @@ func TestNoQuorumIsSaid(t *testing.T) {
 	})
 	begin := time.Now()
 	_, err := agent.Get(t.Context(), "k")
-	if took := time.Since(begin); !errors.Is(err, client.ErrUnavailable) || took > 5*time.Second {
+	if took := time.Since(begin); !errors.Is(err, client.ErrUnavailable) || took >= 12*time.Second {
 		t.Errorf("after %s: %v", took, err)
 	}
 }

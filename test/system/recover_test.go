@@ -115,7 +115,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 		t.Fatalf("a node is recovered while others run: %v: %s", err, out)
 	}
 	signalNodes(t, c, "KILL", "n2", "n3")
-	if code, took := getWithoutQuorum(t, c); code != exitUnavailable || took > 8*time.Second {
+	if code, took := getWithoutQuorum(t, c); code != exitUnavailable || took >= 12*time.Second { // it would have waited for an election
 		t.Errorf("a get without a quorum: exit code %d after %v", code, took)
 	}
 	data := func(id string) string { return filepath.Join(c.Dir, "nodes", id, "data") }
