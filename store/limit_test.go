@@ -22,7 +22,7 @@ func TestCountsSurvive(t *testing.T) {
 	use(ok)
 	b.restore()
 	use(ok)
-	b.activateIn(seal.StorageKey, 7)
+	b.activateIn(seal.StorageKey, 8)
 	for done := false; !done; {
 		var err error
 		if done, err = b.store.Reseal(); err != nil {
