@@ -210,6 +210,8 @@ class Tries:
             return not self._met_node and self._failed > nodes and len(self._down) >= nodes
         if err.reason != "NO_LEADER" and not self._is_down(err):
             return False
+        if self._failed == 1:  # the time may have passed here, in a blocked event loop or a paused process
+            return False
         # A node gives the same answer during an election, when it is cut off, and when the quorum is lost.
         most_are_down = sum(self._down.values()) > nodes // 2
         return time.monotonic() - self._began >= max(self._quorum_wait, 0.0 if most_are_down else _ELECTION_WAIT)
