@@ -26,7 +26,9 @@ func TestAllScopesOfAReleasedCluster(t *testing.T) {
 	}
 	for _, upgrade := range []func(){restart, func() { check(t, c.finishUpgrade()) }} {
 		c.run(current(t), ann, "put", "key", "--tenant", "acme", "--file", writeFile(t, apiKey))
-		if _, err := c.try(current(t), ann, "list", "--all-scopes"); err == nil || !strings.Contains(err.Error(), "hexrd upgrade finish") {
+		if _, err := c.try(current(t), ann, "list", "--all-scopes"); releasedLevel(t) >= 3 {
+			check(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), "hexrd upgrade finish") {
 			t.Errorf("before the upgrade is finished: %v", err)
 		}
 		upgrade()

@@ -67,6 +67,11 @@ func (c cluster) read(tenant string) contents {
 		}
 		c.readLevel2(tenant, answers)
 	}
+	if releasedLevel(c.t) >= 3 {
+		ask(provisioner(tenant), "list", "--all-scopes")
+		ask(provisioner(tenant), "describe", "github", "--agent", tenant+"/limited")
+		c.wantReadOnly(tenant)
+	}
 	c.readSettings(answers)
 	return contents{answers, c.auditRows()}
 }

@@ -44,6 +44,9 @@ func (c cluster) fill(tenant string) {
 	if releasedLevel(c.t) >= 2 {
 		c.fillLevel2(tenant)
 	}
+	if releasedLevel(c.t) >= 3 {
+		c.fillLevel3(tenant)
+	}
 	c.rotateKeys() // the versions above get rewrapped, those below are sealed with the new keys
 	c.fillRotations(tenant)
 	c.fillProvisioned(tenant)

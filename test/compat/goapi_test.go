@@ -12,22 +12,25 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// growingInterfaces are the packages whose interfaces may gain methods: generated gRPC code, and the interfaces between
-// hexrd's own parts. Programs implement those of the other packages, such as seal.Wrapper and broker.Vault.
-var growingInterfaces = []string{
-	"api/hexr/v1", "cluster/clusterpb",
-	"api", "api/fields", "cluster", "fsm", "fsm/fsmtest", "node", "server/keyring", "server/membership",
-}
+// generated are the packages whose interfaces may gain methods. Their implementers embed a type that gains them too.
+var generated = []string{"api/hexr/v1", "cluster/clusterpb"}
+
+// grownUntilLevel3 are the packages whose interfaces could gain methods up to 0.4.0. The comparison with 0.4.0 allows no more.
+var grownUntilLevel3 = []string{"api", "api/fields", "cluster", "fsm", "fsm/fsmtest", "node", "server/keyring", "server/membership"}
 
 // addedMethod matches apidiff's message for a new method of an interface, and captures the package.
 var addedMethod = regexp.MustCompile(`^\./([\w/]+)\.\w+\.\w+: added( unexported method)?$`)
 
 func TestGoNames(t *testing.T) {
 	t.Parallel()
+	growing := generated
+	if releasedLevel(t) < 3 {
+		growing = slices.Concat(generated, grownUntilLevel3)
+	}
 	for _, change := range apidiff.ModuleChanges(publicAPI(t, releasedTree(t)), publicAPI(t, currentTree(t))).Changes {
 		added := addedMethod.FindStringSubmatch(change.Message)
-		allowed := change.Compatible || added != nil && slices.Contains(growingInterfaces, added[1])
-		if !allowed {
+		mayGrow := added != nil && slices.Contains(growing, added[1])
+		if !change.Compatible && !mayGrow {
 			t.Error(change.Message)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -30,6 +31,9 @@ var (
 
 // TestFeatureLevel follows a released cluster, under load, from its level to the highest one.
 func TestFeatureLevel(t *testing.T) {
+	if releasedLevel(t) == int(fsm.MaxLevel()) {
+		t.Skip("no level was added since this release")
+	}
 	t.Parallel()
 	c, nodes := startReleased(t, 3)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

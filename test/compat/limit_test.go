@@ -27,7 +27,9 @@ func TestReleasedBrokersObeyALimit(t *testing.T) {
 	limit := strings.Fields("limit key --agent acme/bot --requests 2/month --read-only")
 
 	c.run(released(t), provisioner("acme"), put...)
-	if _, err := c.try(current(t), provisioner("acme"), limit...); err == nil || !strings.Contains(err.Error(), "upgrade") {
+	if _, err := c.try(current(t), provisioner("acme"), limit...); releasedLevel(t) >= 3 {
+		check(t, err)
+	} else if err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("a limit at a released node: %v", err)
 	}
 	nodes[0].Stop()

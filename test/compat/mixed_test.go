@@ -35,9 +35,11 @@ func TestMixedPrograms(t *testing.T) {
 	upstream := startService(t)
 	var agents sync.WaitGroup
 	defer agents.Wait()
-	for _, level := range []int{releasedLevel(t), int(fsm.MaxLevel())} {
+	for _, upgraded := range []bool{false, true} {
 		c, nodes := startReleased(t, 1)
-		if level > releasedLevel(t) {
+		level := releasedLevel(t)
+		if upgraded {
+			level = int(fsm.MaxLevel())
 			nodes[0].Stop()
 			nodes[0].start(current(t))
 			check(t, c.finishUpgrade())
@@ -55,7 +57,7 @@ func TestMixedPrograms(t *testing.T) {
 					args := append([]string{"run", "--env", "PLAIN=plain", "--", variable(t, "HEXRD_PYTHON"), "testdata/agent.py"}, requests...)
 					agents.Go(func() {
 						if _, err := try(t, env, front, args...); err != nil {
-							t.Errorf("level %d, broker %s, SDK of %s: %v", level, broker, tree, err)
+							t.Errorf("node upgraded: %t, broker %s, SDK of %s: %v", upgraded, broker, tree, err)
 						}
 					})
 				}
