@@ -37,7 +37,7 @@ skips those that exist, so you can run the command again after an interruption:
 			switch {
 			case flags.hide && flags.from+flags.Prefix != "":
 				return exit.Usagef("--hide stores the variables of a .env file under their own names: remove --from and --prefix")
-			case !flags.hide && (flags.proxy || len(flags.allowedHosts) > 0):
+			case !flags.hide && (flags.proxy.Proxies() || len(flags.allowedHosts) > 0):
 				return exit.Usagef("--proxy and --allow-host require --hide")
 			case flags.from != "":
 				return importFrom(cmd, args[0], flags)
@@ -50,7 +50,7 @@ skips those that exist, so you can run the command again after an interruption:
 	addScopeFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&flags.hide, "hide", false, "hide the keys that a broker can send, as a provisioner")
-	f.BoolVar(&flags.proxy, "proxy", false, "with --hide: also hide the keys that need 'hexrd run --proxy'")
+	addProxyFlag(cmd, &flags.proxy, "with --hide: also hide the keys that need the proxy; use --proxy=only or --proxy, as in 'hexrd run'")
 	f.StringSliceVar(&flags.allowedHosts, "allow-host", nil, "with --hide: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
 	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // importFlags are the flags of `hexrd import`.
@@ -23,7 +24,8 @@ type importFlags struct {
 	importer.Config
 	from                string
 	dryRun, skipInvalid bool
-	hide, proxy         bool
+	hide                bool
+	proxy               dev.ProxyMode
 	allowedHosts        []string
 }
 

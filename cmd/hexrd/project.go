@@ -47,6 +47,9 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 			proxy = "yes"
 		}
 		row := map[string]any{"agent": p.Agent, "dir": p.Dir, "proxy": p.Proxy, "missing": missing}
+		if p.ProxyOnly {
+			proxy, row["proxy_only"] = "only", true
+		}
 		if p.Sandbox != nil {
 			proxy, row["sandbox"] = "sandbox", p.Sandbox
 		} else if s, shared := projects.SandboxFor(p.Path(), p.Agent); shared {
@@ -71,25 +74,21 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 }
 
 func newProjectLinkCommand() *cobra.Command {
-	var proxy bool
+	var proxy dev.ProxyMode
 	cmd := &cobra.Command{
 		Use: "link TENANT/AGENT", Short: "Use an existing agent's secrets in this directory", Args: cobra.ExactArgs(1),
 		Long: `Make an existing agent the default of this directory, such as a moved project or a second
 worktree. The agent's other directories keep working.`,
 		Example: "  hexrd project link dev/shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var chosen *bool
-			if cmd.Flags().Changed("proxy") {
-				chosen = &proxy
-			}
-			p, err := caller.Link(cmd.Context(), devConfig(cmd), args[0], chosen)
+			p, err := caller.Link(cmd.Context(), devConfig(cmd), args[0], given(cmd, "proxy", proxy))
 			if err != nil {
 				return err
 			}
 			return outputOf(cmd).one(p, "%s now uses %s", hexrv1.Printable(p.Dir), p.Choices())
 		},
 	}
-	cmd.Flags().BoolVar(&proxy, "proxy", false, "run programs here with --proxy (default: as in the agent's project)")
+	addProxyFlag(cmd, &proxy, "run programs here with --proxy=only or --proxy (default: as in the agent's project)")
 	return cmd
 }
 

@@ -8,11 +8,13 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 func newRunCommand() *cobra.Command {
 	var o run.Options
-	var proxy, sandboxed, rewrite bool
+	var proxy dev.ProxyMode
+	var sandboxed, rewrite bool
 	var others string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
@@ -104,13 +106,17 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 	f.BoolVar(&rewrite, "rewrite", false, "with --import: replace the file's hidden keys with placeholders (default: as the file was imported)")
 	f.StringSliceVar(&o.AllowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringSliceVar(&o.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
-	f.BoolVar(&proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
+	addProxyFlag(cmd, &proxy, "act as the program's HTTPS proxy; with --proxy=only, set no base URLs (default: as the project was imported)")
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	addGuessableFlag(cmd, &o.Guessable)
 	f.BoolVar(&sandboxed, "sandbox", false, "confine the program to its project and its keys' hosts (default: as the project was imported)")
 	addSandboxFlags(cmd, &o.Sandbox)
 	cmd.MarkFlagsMutuallyExclusive("as", "identity")
 	return cmd
+}
+
+func addProxyFlag(cmd *cobra.Command, mode *dev.ProxyMode, usage string) {
+	cmd.Flags().VarPF(mode, "proxy", "", usage).NoOptDefVal = dev.ProxyOn.String()
 }
 
 func addGuessableFlag(cmd *cobra.Command, paths *[]string) {

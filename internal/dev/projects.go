@@ -19,7 +19,10 @@ import (
 type Project struct {
 	Dir   string `json:"dir"`   // absolute, without symbolic links
 	Agent string `json:"agent"` // TENANT/AGENT
-	Proxy bool   `json:"proxy,omitempty"`
+
+	// These two hold a ProxyMode, since released versions read "proxy" as a boolean.
+	Proxy     bool `json:"proxy,omitempty"`
+	ProxyOnly bool `json:"proxy_only,omitempty"`
 
 	Sandbox *Sandbox `json:"sandbox,omitempty"` // nil: none
 	Roles   []string `json:"roles,omitempty"`   // besides main, for programs whose source declares no agent
@@ -77,7 +80,7 @@ func UpdateProjects(ctx context.Context, dir string, change func(Projects) (Proj
 	return durable.WriteFile(Layout{dir}.projects(), append(data, '\n'))
 }
 
-// RememberProxy turns --proxy on in all of an agent's projects.
+// RememberProxy turns the proxy on in all of an agent's projects. Those with --proxy=only keep it.
 func RememberProxy(ctx context.Context, dir, agent string) error {
 	return UpdateProjects(ctx, dir, func(ps Projects) (Projects, error) {
 		for i, p := range ps {
@@ -173,10 +176,12 @@ func (p Project) Path() string {
 // Choices describes what the project remembers.
 func (p Project) Choices() string {
 	switch {
+	case p.Sandbox != nil && p.ProxyOnly:
+		return p.Agent + ", --proxy=only and --sandbox"
 	case p.Sandbox != nil:
 		return p.Agent + " and --sandbox"
 	case p.Proxy:
-		return p.Agent + " and --proxy"
+		return p.Agent + " and " + p.ProxyMode().Flag()
 	}
 	return p.Agent
 }

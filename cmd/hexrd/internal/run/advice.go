@@ -36,7 +36,7 @@ func (r *run) usesContainers() bool {
 // adviseOnImport names the calls that would miss the broker. Ordinary starts report only the failures that happen.
 func (r *run) adviseOnImport(access *program.Access, env program.Env) {
 	hasIdentity := len(r.Only) == 0
-	for _, line := range append(presetNotes(access.Brokered(), r.proxy), sourcecode.MCPServers(r.Command, env.Vars, hasIdentity)...) {
+	for _, line := range append(presetNotes(access.Brokered(), r.proxy.Proxies()), sourcecode.MCPServers(r.Command, env.Vars, hasIdentity)...) {
 		access.Say("%s", line)
 	}
 }

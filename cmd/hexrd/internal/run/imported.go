@@ -22,7 +22,7 @@ func isProjectFile(relative string) bool {
 // importFiles stores the variables, and only then takes the keys out of the files that are to be rewritten.
 func (r *run) importFiles(ctx context.Context, imports *importer.Dotenv) error {
 	to := importer.Dev{
-		Dir: r.who.DevDir, Proxy: r.proxy, Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
+		Dir: r.who.DevDir, Proxy: r.proxy, NewProject: r.added != nil && !r.hadSecrets, Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
 		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(),
 	}
 	for _, file := range to.Rewritten {

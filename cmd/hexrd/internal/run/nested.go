@@ -32,7 +32,10 @@ func (r *run) nest(ctx context.Context, flags client.Config) error {
 	case !own: // another cluster, which --reach allows
 		return nil
 	}
-	r.Broker, r.proxy = cmp.Or(r.Broker, outer.Broker), r.Proxy == nil || *r.Proxy
+	r.Broker = cmp.Or(r.Broker, outer.Broker)
+	if r.Proxy == nil {
+		r.proxy = dev.ProxyOn
+	}
 	r.nested = program.Nested{Proxy: outer.Proxy}
 	if r.As == "" {
 		return nil

@@ -22,7 +22,7 @@ type run struct {
 	who   caller.Caller
 	roles []caller.Role
 	place caller.Workplace
-	proxy bool
+	proxy dev.ProxyMode
 
 	plan     *sandbox.Plan // nil: no sandbox
 	widening *dev.Sandbox  // the flags of plan, as a project remembers them
@@ -45,7 +45,10 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{Options: o, choice: choice{ids: o.As}, who: caller.FromFlags(flags), roles: roles, proxy: o.Proxy != nil && *o.Proxy}
+	r := &run{Options: o, choice: choice{ids: o.As}, who: caller.FromFlags(flags), roles: roles}
+	if o.Proxy != nil {
+		r.proxy = *o.Proxy
+	}
 	if dev.InSandbox() {
 		return r, r.nest(ctx, flags)
 	}
@@ -90,7 +93,7 @@ func (r *run) choose(ctx context.Context, flags client.Config, projects dev.Proj
 		r.Caller.Say("running as agent %s, %s", r.ids, r.why)
 	}
 	if project, found := r.place.Nearest().Of(caller.AgentOf(r.ids)); found && r.Proxy == nil && !r.who.Configured {
-		r.proxy = project.Proxy
+		r.proxy = project.ProxyMode()
 	}
 	if r.who, err = caller.InDev(ctx, r.place.Control, flags, withMain(r.ids)); err != nil {
 		return err
@@ -110,7 +113,8 @@ func withMain(as string) string {
 
 // remember returns the projects with this import's, and tells the user what changed.
 func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
-	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Proxy: r.proxy, Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
+	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
+	p.SetProxyMode(r.proxy)
 	p.NoSandbox = p.Sandbox == nil && (r.Sandboxed != nil || here.DeclineSandbox())
 	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
 		p.Roles, p.Files, p.Rewritten = earlier.Roles, earlier.Files, earlier.Rewritten

@@ -91,5 +91,5 @@ func (r *run) refreshRewritten(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the keys are hidden, but their file was not rewritten: %w", err)
 	}
-	return parsed.Rewrite(ctx, importer.Dev{Dir: r.who.DevDir, Dial: r.who.Dial, Log: r.Caller.Log, Project: w.Project, Rewritten: files})
+	return parsed.Rewrite(ctx, importer.Dev{Dir: r.who.DevDir, Proxy: r.proxy.WithProxy(), Dial: r.who.Dial, Log: r.Caller.Log, Project: w.Project, Rewritten: files})
 }

@@ -33,8 +33,9 @@ type Options struct {
 	Imports, AllowedHosts []string
 	Templates             []string // of --env-names
 
-	Proxy, Sandboxed, Rewrite *bool       // nil: as the project was imported
-	Sandbox                   dev.Sandbox // added to the project's
+	Proxy              *dev.ProxyMode // nil: as the project was imported
+	Sandboxed, Rewrite *bool          // likewise
+	Sandbox            dev.Sandbox    // added to the project's
 }
 
 // ErrOthers is the error for a wrong use of --others.
@@ -65,7 +66,7 @@ func (o Options) prepare(ctx context.Context) (p launch.Prepared, _ error) {
 
 // open takes a resolved run to the point of its launch. All arguments after ctx may be nil.
 func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string, observer tap.Observer) (p launch.Prepared, err error) {
-	if r.DenyOthers && !r.proxy {
+	if r.DenyOthers && !r.proxy.Proxies() {
 		return p, ErrOthers
 	}
 	inherited := len(r.roles) <= 1 && r.who.Inherited()
@@ -110,7 +111,10 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 }
 
 func (r *run) openFront(ctx context.Context, access *program.Access, observer tap.Observer) (program.Front, error) {
-	o := program.FrontOptions{FrontFlags: r.FrontFlags, Command: r.Command, Proxy: r.proxy || observer != nil, ProxyChosen: r.Proxy != nil, Observer: observer}
+	o := program.FrontOptions{FrontFlags: r.FrontFlags, Command: r.Command, Proxy: r.proxy, ProxyChosen: r.Proxy != nil, Observer: observer}
+	if observer != nil {
+		o.Proxy = o.Proxy.WithProxy()
+	}
 	if r.plan == nil {
 		return access.OpenFront(ctx, o)
 	}
@@ -160,7 +164,7 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 	case r.plan != nil:
 		return 0, exit.Usagef("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox")
 	}
-	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Yes: yes, Terminal: user, Rewrites: len(r.rewritten().Files) > 0, Log: o.Caller.Log})
+	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Proxy: r.proxy.WithProxy(), Yes: yes, Terminal: user, Rewrites: len(r.rewritten().Files) > 0, Log: o.Caller.Log})
 	if err != nil {
 		return 0, err
 	}

@@ -37,7 +37,7 @@ func (r *run) chooseSandbox() error {
 		return nil
 	case r.who.DevDir == "":
 		return exit.Usagef("the sandbox works only with the dev cluster: configure no other, or use --sandbox=false")
-	case r.Proxy != nil && !*r.Proxy:
+	case r.Proxy != nil && !r.Proxy.Proxies():
 		return exit.Usagef("the sandbox needs the proxy: remove --proxy=false")
 	case len(r.Imports) > 0 && r.Sandboxed != nil:
 		remembered.Sandbox = dev.Sandbox{}
@@ -78,7 +78,7 @@ func (r *run) planSandbox(remembered dev.Remembered, flags dev.Sandbox) (err err
 	if r.plan, err = sandbox.New(cfg); err != nil {
 		return exit.WrongUsage(err)
 	}
-	r.proxy, r.widening = true, new(remembered.Plus(flags).RelativeTo(cfg.Project))
+	r.proxy, r.widening = r.proxy.WithProxy(), new(remembered.Plus(flags).RelativeTo(cfg.Project))
 	return nil
 }
 

@@ -18,7 +18,7 @@ func noProject(name string) error {
 }
 
 // Link makes an agent that has a project or secrets the working directory's default. A nil proxy keeps that project's choice.
-func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Project, _ error) {
+func Link(ctx context.Context, cfg Config, agent string, proxy *dev.ProxyMode) (p dev.Project, _ error) {
 	w, err := LoadWorkplace()
 	switch {
 	case err != nil:
@@ -39,7 +39,7 @@ func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Pro
 			return nil, err
 		}
 		if proxy != nil {
-			p.Proxy = *proxy
+			p.SetProxyMode(*proxy)
 		}
 		w.Projects = latest.WithDefault(p)
 		// An agent that is named after the directory, and has secrets but no project, would still win.

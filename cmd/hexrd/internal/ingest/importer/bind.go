@@ -176,7 +176,7 @@ func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexr
 	base := service.OtherServer(p.env.Get)
 	consent := p.consent(service, v.Name)
 	stored := service.OtherServer(func(name string) string { return p.stays[name] })
-	again := p.command(p.Proxy, consent...)
+	again := p.command(false, consent...)
 	_, badProxy := egress.ReadShell().Proxy()
 	switch {
 	case verdict.Kind != visibility.Key, verdict.Unsure, service.Name == "" && !p.allowsServer(service, base):
@@ -195,7 +195,7 @@ func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexr
 		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + again
 	case stored != "":
 		return nil, "add the stored " + stored + " to the file, then: " + again
-	case !p.Proxy && service.NeedsProxyIn(v.Name):
+	case !p.Proxy.Proxies() && service.NeedsProxyIn(v.Name):
 		return nil, p.command(true, consent...)
 	case consent != nil && p.isStoredReadable(v.Name) && !p.allows(consent[0]):
 		return nil, again
@@ -216,8 +216,8 @@ func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.B
 		return nil, "(the broker needs https and a DNS name in " + base + ")"
 	}
 	host, needsProxy := firstHost(binding), service.NeedsProxy() || !slices.Contains(service.Base.Variables, base)
-	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.Proxy {
-		return nil, p.command(p.Proxy || needsProxy, host)
+	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.Proxy.Proxies() {
+		return nil, p.command(needsProxy, host)
 	}
 	return binding, ""
 }

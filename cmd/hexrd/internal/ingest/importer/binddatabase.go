@@ -38,7 +38,7 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 	case before != nil:
 		return nil, "", bindingChanged(before, "its URL", t.GetHost())
 	}
-	return nil, p.command(p.Proxy, t.GetHost()), nil
+	return nil, p.command(false, t.GetHost()), nil
 }
 
 // setTrust gives t the CA that the file names. The CA and password authentication decide who can get the password, so without
@@ -50,7 +50,7 @@ func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Ta
 		t.Ca = before.GetCa()
 	}
 	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() && !before.GetPasswordAuth()) {
-		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(p.Proxy, t.GetHost()))
+		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(false, t.GetHost()))
 		t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
 	}
 }
@@ -80,7 +80,7 @@ func (p planner) keywordAdvice(value string) string {
 	case !targets.IsHost(host):
 		return "(" + errDatabaseHost.Error() + ")"
 	default:
-		return "write it as postgresql://ROLE:PASSWORD@HOST/DATABASE, then: " + p.command(p.Proxy, host)
+		return "write it as postgresql://ROLE:PASSWORD@HOST/DATABASE, then: " + p.command(false, host)
 	}
 }
 

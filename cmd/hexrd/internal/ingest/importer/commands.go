@@ -23,7 +23,7 @@ func (p planner) owner() string {
 }
 
 // command returns the command that repeats this import.
-func (p planner) command(proxy bool, allowedHosts ...string) string {
+func (p planner) command(needsProxy bool, allowedHosts ...string) string {
 	start, fileFlag, end := "hexrd import", "--hide", p.flags()
 	if p.inDev() {
 		start, fileFlag, end = "hexrd run --as "+p.agent(), "--import", " -- true"
@@ -32,8 +32,8 @@ func (p planner) command(proxy bool, allowedHosts ...string) string {
 	for _, path := range p.paths {
 		words = append(words, fileFlag, shell.Word(path))
 	}
-	if proxy {
-		words = append(words, "--proxy")
+	if needsProxy || p.Proxy.Proxies() {
+		words = append(words, p.Proxy.WithProxy().Flag())
 	}
 	for _, host := range allowedHosts {
 		words = append(words, "--allow-host", host)
@@ -43,8 +43,8 @@ func (p planner) command(proxy bool, allowedHosts ...string) string {
 
 // runCommand returns the command that gives a program in production its variables.
 func (p planner) runCommand() string {
-	if p.Proxy {
-		return "hexrd run --env-names FILE --proxy -- COMMAND"
+	if p.Proxy.Proxies() {
+		return "hexrd run --env-names FILE " + p.Proxy.Flag() + " -- COMMAND"
 	}
 	return "hexrd run --env-names FILE -- COMMAND"
 }

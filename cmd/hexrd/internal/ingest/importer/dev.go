@@ -21,10 +21,11 @@ import (
 
 // Dev is the dev cluster and the agent that `hexrd run --import` imports for.
 type Dev struct {
-	Dir   string // empty: this is another cluster
-	Proxy bool   // the program runs with --proxy
-	Dial  func(context.Context) (*client.Client, error)
-	Log   io.Writer
+	Dir        string        // empty: this is another cluster
+	Proxy      dev.ProxyMode // how the program runs
+	NewProject bool          // this import makes the project, so no program relies on its base URLs yet
+	Dial       func(context.Context) (*client.Client, error)
+	Log        io.Writer
 
 	Sandboxed bool // the program cannot read the imported files, unless they are Rewritten
 

@@ -10,14 +10,15 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // Provisioning is an import by a provisioner of any cluster: `hexrd import --hide`.
 type Provisioning struct {
 	Client *client.Client
 	Scope  string
-	DevDir string // empty: this is another cluster
-	Proxy  bool   // the program runs with --proxy
+	DevDir string        // empty: this is another cluster
+	Proxy  dev.ProxyMode // how the program runs
 	DryRun bool
 	Log    io.Writer
 

@@ -92,9 +92,9 @@ func (s *Session) conclude(ctx context.Context) error {
 		s.say("  %s=...", k.GetPath())
 	}
 	if s.store.remembered {
-		s.say("hexrd: remembering --proxy for this project. Check the program with `hexrd run`")
+		s.say("hexrd: remembering %s for this project. Check the program with `hexrd run`", s.cfg.Proxy.Flag())
 	} else {
-		s.say("hexrd: from now on, start the program with `hexrd run --as %s --proxy`", s.store.agentName())
+		s.say("hexrd: from now on, start the program with `hexrd run --as %s %s`", s.store.agentName(), s.cfg.Proxy.Flag())
 	}
 	if s.cfg.Rewrites {
 		s.say("hexrd: rotate any of these keys that the program may have kept while it could read them")

@@ -12,12 +12,14 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
 // Config of a Session. Without Yes and Terminal, it only reports.
 type Config struct {
-	Rewrites bool // the caller takes hidden keys out of the project's files
+	Proxy    dev.ProxyMode // of the watched run
+	Rewrites bool          // the caller takes hidden keys out of the project's files
 
 	DevDir   string
 	Dial     func(context.Context) (*client.Client, error) // as the program's agent

@@ -45,7 +45,7 @@ func (f *front) open(ctx context.Context, changes chan<- struct{}) (err error) {
 		return err
 	}
 	f.cleanup = append(f.cleanup, f.access.Close)
-	opened, err := f.access.OpenFront(ctx, program.FrontOptions{Proxy: true, Lasting: lasting})
+	opened, err := f.access.OpenFront(ctx, program.FrontOptions{Proxy: f.Proxy.WithProxy(), Lasting: lasting})
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type state struct {
 	Ports      [2]uint16 `json:"ports"` // for HTTP and PostgreSQL
 	Seed       string    `json:"seed"`
 
+	Proxy dev.ProxyMode `json:"proxy_mode,omitempty"` // the project's; a front is a proxy in any case
+
 	CommentedOut string `json:"commented_out,omitempty"` // names, separated by spaces; only for containers
 
 	// The shell's values, to which the hooks are added.
@@ -65,6 +67,7 @@ func (d Dir) update(ctx context.Context, p dev.Project, o Options) (s state, cha
 	if err != nil {
 		return s, false, err
 	}
+	s.Proxy = p.ProxyMode()
 	if s.IP, s.Containers = cmp.Or(o.Bridge, loopback), o.Bridge != ""; !s.Containers {
 		shell := hooks.Load(environ.Shell().Without(hooks.Env), nil) // removes the hooks that direnv has loaded
 		s.PythonPath, s.NodeOptions = shell.Get("PYTHONPATH"), shell.Get("NODE_OPTIONS")

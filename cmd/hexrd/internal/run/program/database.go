@@ -55,7 +55,7 @@ func (f *front) suitDatabaseClients() {
 			f.Say("the program gets %s=%q, which the broker's local port needs. For a direct connection, put your setting in its URL", c.name, c.replacement)
 		}
 	}
-	if !f.opts.Proxy { // or else it is among the proxy's
+	if !f.opts.Proxy.Proxies() { // or else it is among the proxy's
 		f.trustDatabasePort(nodeCAEnv, readCertificates(f.given(nodeCAEnv)))
 	}
 	// Once libpq has any CA, it verifies even with sslmode=require. A first one would break direct connections.

@@ -29,11 +29,11 @@ type FrontFlags struct {
 // FrontOptions say what a front is for.
 type FrontOptions struct {
 	FrontFlags
-	Command     []string     // may be nil
-	Proxy       bool         // be the program's HTTPS proxy, too
-	ProxyChosen bool         // the user has set Proxy, so it stays off even if Command needs it
-	Observer    tap.Observer // if set, sees all of the proxy's requests
-	Lasting     Lasting      // needs Proxy; zero for a run
+	Command     []string      // may be nil
+	Proxy       dev.ProxyMode // what leads the program to the front
+	ProxyChosen bool          // the user has set Proxy, so it stays off even if Command needs it
+	Observer    tap.Observer  // if set, sees all of the proxy's requests
+	Lasting     Lasting       // needs Proxy; zero for a run
 
 	// A Confined program is not trusted, and sees only the Endpoints. It needs Proxy.
 	Confined bool
@@ -80,10 +80,10 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 	f := &front{Access: a, Env: Env{a.plain.Shell, maps.Clone(a.plain.Vars)}, opts: o, bases: baseURLs{}, leads: map[string]*hexrv1.Binding{}}
 	delete(f.Vars, egress.SavedEnv) // a stored one would choose the proxy of nested runs
 	switch err := a.roles.checkGuessable(o.Guessable); {
-	case err != nil, len(a.roles.brokered()) == 0 && !o.Proxy:
+	case err != nil, len(a.roles.brokered()) == 0 && !o.Proxy.Proxies():
 		return Front{Env: f.Env}, err
 	case o.Broker == "" && !a.inDev():
-		return Front{Env: f.Env}, a.withoutBroker(ctx, o.Proxy)
+		return Front{Env: f.Env}, a.withoutBroker(ctx, o.Proxy.Proxies())
 	case o.Confined:
 		f.disinherit(gitConfigEnv) // the shell's may hold credentials
 	}
@@ -153,7 +153,7 @@ func (f *front) start(ctx context.Context) error {
 	f.BaseURLs = slices.Collect(maps.Values(f.bases))
 	f.withholdBaseURLs(refused)
 	f.suitDatabaseClients()
-	if f.opts.Proxy {
+	if f.opts.Proxy.Proxies() {
 		if err := f.becomeProxy(); err != nil {
 			return err
 		}

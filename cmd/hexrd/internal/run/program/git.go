@@ -46,7 +46,7 @@ func (f *front) routeGit() (err error) {
 		return nil
 	}
 	ca := f.Vars[gitCAEnv]
-	if !f.opts.Proxy {
+	if !f.opts.Proxy.Proxies() {
 		if err := f.openTunnels(); err != nil {
 			return err
 		}

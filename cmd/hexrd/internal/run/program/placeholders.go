@@ -58,7 +58,7 @@ func (p placeholders) brokerVariables() map[string]string {
 			}
 		}
 	}
-	if p.inDev() && len(needProxy) > 0 && !p.opts.Proxy {
+	if p.inDev() && len(needProxy) > 0 && !p.opts.Proxy.Proxies() {
 		p.Say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
 	}
 	for name, path := range p.chosen {
@@ -70,7 +70,7 @@ func (p placeholders) brokerVariables() map[string]string {
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
 		preset, known := presets.Find(func(s presets.Service) bool { return s.Name == bound.GetService() })
-		if (!known || preset.NeedsProxy() && !p.inDev()) && len(routed) == 0 && !p.opts.Proxy { // the dev cluster has named the presets
+		if (!known || preset.NeedsProxy() && !p.inDev()) && len(routed) == 0 && !p.opts.Proxy.Proxies() { // the dev cluster has named the presets
 			p.Say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}
@@ -124,20 +124,14 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
-	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
-	if p.opts.Proxy && slices.Contains(preset.Base.CheckedBy, Name(p.opts.Command)) {
-		front = "https:/" // and /HOST/PATH: the service's own URL, which leads through the proxy
-	}
 	if own := preset.OwnBase(func(name string) string { return p.plain.Vars[name] }); own != "" {
 		p.Say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
-			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
+			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, preset.Keys[0], preset.Targets[0].GetHost())
 		preset.Base.Variables = nil
 	}
-	vars := broker.Preset{BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
-	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
-		if route, ok := preset.Route(cmp.Or(p.plain.Vars[name], p.Shell.Get(name))); ok {
-			vars[name] = front + route
-		}
+	vars := map[string]string{}
+	if p.opts.Proxy.SetsBaseURLs() {
+		vars = p.baseVariables(preset, path)
 	}
 	for _, name := range preset.Keys {
 		vars[name] = placeholderOf(path, p.all[path].GetBinding())
@@ -149,9 +143,27 @@ func (p placeholders) presetVariables(preset presets.Service, path string) map[s
 	return vars
 }
 
+// baseVariables returns the base URLs that lead a service's clients to the front, for the key at path.
+func (p placeholders) baseVariables(preset presets.Service, path string) map[string]string {
+	front := p.base(preset.Name, preset.Targets[0].GetHost(), path) + p.defaultKey(preset, path)
+	if p.opts.Proxy.Proxies() && slices.Contains(preset.Base.CheckedBy, Name(p.opts.Command)) {
+		front = "https:/" // and /HOST/PATH: the service's own URL, which leads through the proxy
+	}
+	vars := broker.Preset{BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
+	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
+		if route, ok := preset.Route(cmp.Or(p.plain.Vars[name], p.Shell.Get(name))); ok {
+			vars[name] = front + route
+		}
+	}
+	return vars
+}
+
 // endpointVariables leads the clients of Azure OpenAI or of a gateway to the front. It returns the base URL variables to replace
 // for the brokered key in a variable. They come from plain, and only those on a server that the key is bound to change.
 func (p placeholders) endpointVariables(variable string, bound *hexrv1.Binding) map[string]string {
+	if !p.opts.Proxy.SetsBaseURLs() {
+		return nil
+	}
 	vars := map[string]string{}
 	service, _ := presets.Of(variable)
 	for _, name := range service.Base.Variables {

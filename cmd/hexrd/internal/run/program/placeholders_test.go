@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -32,9 +33,9 @@ func TestAProgramThatChecksTheHostGetsTheRealURL(t *testing.T) {
 	openai, _ := presets.Of("OPENAI_API_KEY")
 	for _, c := range []struct {
 		program string
-		proxy   bool
+		proxy   dev.ProxyMode
 		want    string
-	}{{"crewai", true, "https://api.openai.com/v1"}, {"crewai", false, front}, {"java", true, front}} {
+	}{{"crewai", dev.ProxyOn, "https://api.openai.com/v1"}, {"crewai", dev.ProxyOff, front}, {"crewai", dev.ProxyOnly, ""}, {"java", dev.ProxyOn, front}} {
 		p := placeholders{front: newTestFront(t, nil, io.Discard)}
 		p.bases = baseURLs{{"openai", "api.openai.com"}: {Key: "KEY"}}
 		p.opts.Command, p.opts.Proxy = []string{c.program}, c.proxy
@@ -46,11 +47,12 @@ func TestAProgramThatChecksTheHostGetsTheRealURL(t *testing.T) {
 
 func TestProductionWarnsOfNamedKeysThatNeedTheProxy(t *testing.T) {
 	for _, c := range []struct {
-		name                string
-		named, proxy, warns bool
+		name         string
+		named, warns bool
+		proxy        dev.ProxyMode
 	}{
 		{name: "TAVILY_API_KEY", named: true, warns: true},
-		{name: "TAVILY_API_KEY", named: true, proxy: true},
+		{name: "TAVILY_API_KEY", named: true, proxy: dev.ProxyOn},
 		{name: "TAVILY_API_KEY"},
 		{name: "GROQ_API_KEY", named: true},
 	} {

@@ -52,7 +52,7 @@ func (f *front) openTunnels() (err error) {
 		return err
 	}
 	f.Tunnels.RequireLeads(f.leads, nil)
-	f.Tunnels.SameUser, f.Tunnels.Reaches = f.opts.Proxy, f.opts.Reaches
+	f.Tunnels.SameUser, f.Tunnels.Reaches = f.opts.Proxy.Proxies(), f.opts.Reaches
 	f.Tunnels.CAs = func() *x509.CertPool {
 		route, err := upstream.FromShell()
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -36,13 +37,13 @@ func (f *front) preferProxy() (refused []string) {
 	if !found || !slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return s.GetBinding().GetService() == service.Name }) {
 		return nil
 	}
-	if !f.opts.Proxy && (f.opts.ProxyChosen || f.dropsProxy()) {
+	if !f.opts.Proxy.Proxies() && (f.opts.ProxyChosen || f.dropsProxy()) {
 		f.Say("with its default settings, %s reaches the broker only with --proxy", name)
 		return nil
 	}
-	if !f.opts.Proxy {
+	if !f.opts.Proxy.Proxies() {
 		f.Say("using --proxy, which %s needs to reach the broker", name)
-		f.opts.Proxy = true
+		f.opts.Proxy = dev.ProxyOn
 	}
 	if slices.Contains(service.Base.RefusedBy, name) {
 		return service.Base.Variables

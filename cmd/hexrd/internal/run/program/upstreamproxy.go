@@ -21,7 +21,7 @@ func (f *front) findUpstreamProxy() {
 		f.Shell = f.Shell.With(system)
 	}
 	var err error
-	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.opts.Proxy || f.opts.Broker == "") {
+	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.opts.Proxy.Proxies() || f.opts.Broker == "") {
 		f.Say("connecting without your proxy: %v", err)
 	}
 	if f.upstreamProxy.URL == "" || f.opts.Confined { // it can read that directory, and its nested fronts use this one
@@ -31,7 +31,7 @@ func (f *front) findUpstreamProxy() {
 	if err == nil {
 		f.Vars[egress.SavedEnv], err = shell.Save(dir)
 	}
-	if err != nil && f.opts.Proxy {
+	if err != nil && f.opts.Proxy.Proxies() {
 		f.Say("a nested `hexrd run` will not find your proxy: %v", err)
 	}
 }
@@ -53,9 +53,9 @@ func (f *front) noProxy() string {
 	const local = "127.0.0.1,localhost" // the front itself needs no proxy
 	before := f.inherits("no_proxy")
 	switch {
-	case !f.opts.Proxy && before == "*":
+	case !f.opts.Proxy.Proxies() && before == "*":
 		return before // curl understands it only alone
-	case !f.opts.Proxy:
+	case !f.opts.Proxy.Proxies():
 	case f.opts.DenyOthers || f.opts.Confined || f.opts.Observer != nil || f.inherits("http_proxy")+f.inherits("all_proxy") == "":
 		before = ""
 	default:
