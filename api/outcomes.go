@@ -74,7 +74,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 		"the cluster's disks are nearly full, and nothing was applied: destroy unused secrets, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
 		"this secret is brokered, so programs cannot read it. Use the placeholder that `hexrd run` sets in the environment instead "+
-			"(Python's vault.provider finds it; for your own service, add --proxy --env NAME=PATH)"),
+			"(Python's vault.provider finds it; for your own service, add --proxy=only --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"the secret's binding does not allow this request: `hexrd describe` shows the allowed hosts, paths and methods. Paths with `..`, `//`, `;` or `%25` never match"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",

@@ -17,7 +17,7 @@ func newHideCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hide [flags] -- CMD [ARG...]",
 		Short: "Watch where a program sends its readable keys, and hide them",
-		Long: `Run a program as "hexrd run --proxy" does, and watch where its HTTPS requests carry the
+		Long: `Run a program as "hexrd run" does with its proxy, and watch where its HTTPS requests carry the
 keys that it can still read. When it exits, or after Ctrl-C, hexrd asks for each key and host
 whether to hide the key and bind it there. Without a terminal or --yes, it only reports.
 

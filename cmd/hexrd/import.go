@@ -22,9 +22,9 @@ func newImportCommand() *cobra.Command {
 is already brokered stays brokered, and the output lists its hosts.
 
 With --hide, a provisioner also hides the keys of known services, and those with a "# hexrd:"
-comment, behind a broker. "hexrd run --import FILE -- true" does the same on your own machine.
+comment, behind a broker. On your own machine, use "hexrd run --import" instead.
 
-  hexrd import --hide .env --agent acme/bot
+  hexrd import --hide .env --proxy=only --agent acme/bot
 
 With --from, import from another store. hexrd checks all secrets before it writes one, and
 skips those that exist, so you can run the command again after an interruption:
@@ -64,7 +64,7 @@ skips those that exist, so you can run the command again after an interruption:
 
 func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if !isConfigured(cmd) {
-		return exit.Usagef("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
+		return exit.Usagef("no cluster is configured. On your own machine use `hexrd run --import %s --proxy=only -- true`, "+
 			"which also hides the keys of known services; for another cluster set %s and an identity", file, client.AddrEnv)
 	}
 	if flags.hide {

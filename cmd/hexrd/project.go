@@ -37,7 +37,7 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 		return err
 	}
 	if len(projects) == 0 {
-		cmd.PrintErrln("hexrd: no projects. `hexrd run --import .env -- true` creates one")
+		cmd.PrintErrln("hexrd: no projects. `hexrd run --import .env --proxy=only -- true` creates one")
 		return nil
 	}
 	t := outputOf(cmd).table("AGENT\tPROXY\tDIRECTORY")

@@ -15,7 +15,7 @@ func newProjectEnvCommand() *cobra.Command {
 	var containers bool
 	cmd := &cobra.Command{
 		Use: "env", Short: "Write the project's variables to a file for an IDE, direnv or docker run", Args: cobra.NoArgs,
-		Long: `Write the variables of "hexrd run --proxy" to a private file outside the project, and print its
+		Long: `Write the variables of "hexrd run" and its proxy to a private file outside the project, and print its
 path. A program that loads the file can use the hidden keys whenever the dev cluster runs.
 The dev cluster keeps the file current, until "hexrd project forget".`,
 		Example: `  set -a; . "$(hexrd project env)"; set +a`,

@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
@@ -45,14 +46,16 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	if err != nil || decided || terminal == nil || !fitsPreset(*v, service) {
 		return nil, err
 	}
-	if service.Note != "" {
-		cmd.PrintErrln("hexrd: note:", strings.ReplaceAll(service.Note, "{}", v.Name))
+	if note := service.NoteFor(v.Name, proxyModeOf(cmd).SetsBaseURLs()); note != "" {
+		cmd.PrintErrln("hexrd: note:", note)
 	}
 	if !terminal.Confirm("Hide " + v.Name + ", so that nobody can read it and it goes only to " + targets.Text(service.Binding(), " and ") + "? [y/N] ") {
 		return nil, nil
 	}
 	if service.NeedsProxyIn(v.Name) {
-		cmd.PrintErrln("hexrd: runs in this project now use --proxy, which the key needs")
+		if !proxyModeOf(cmd).Proxies() {
+			cmd.PrintErrln("hexrd: runs in this project now use --proxy, which the key needs")
+		}
 		if err := dev.RememberProxy(cmd.Context(), calledDevDir(cmd), projectOf(cmd)); err != nil {
 			return nil, err
 		}
@@ -60,6 +63,13 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	cmd.SetContext(context.WithValue(cmd.Context(), callerKey{}, nil)) // --broker needs another identity
 	binding, err := targets.ForValue(v.Value, service.Binding(), nil)
 	return binding, errors.Join(err, cmd.Flags().Set("broker", service.Name))
+}
+
+// proxyModeOf returns the mode of the project in which a command runs.
+func proxyModeOf(cmd *cobra.Command) dev.ProxyMode {
+	w, _ := caller.LoadWorkplace() // the command has found its project with it
+	p, _ := w.Nearest().Of(projectOf(cmd))
+	return p.ProxyMode()
 }
 
 // fitsPreset reports whether `--broker SERVICE` is right for a variable.
@@ -92,7 +102,7 @@ func suggestBroker(cmd *cobra.Command, v visibility.Variable, resp *hexrv1.PutRe
 	how := "run `" + put + "`"
 	if projectOf(cmd) == "" {
 		how = "a provisioner runs `" + put + "`, or imports a .env with --hide"
-	} else if !fits || service.NeedsProxyIn(v.Name) {
+	} else if needsProxy := !fits || service.NeedsProxyIn(v.Name); needsProxy && !proxyModeOf(cmd).Proxies() {
 		how += ", and start your program with `hexrd run --proxy`"
 	}
 	cmd.PrintErrf("hexrd: agents can read %s. To hide it, %s\n", resp.GetPath(), how)

@@ -27,7 +27,8 @@ name, and --import first copies a .env file into the cluster. With any other clu
 program gets only the plain secrets named by --env-names, --env or --file.
 
 --rewrite lets the imported file stay in the project. hexrd saves the original elsewhere, replaces
-the hidden keys with placeholders, and leaves plain settings for the program to load.
+the hidden keys with placeholders, and leaves plain settings for the program to load. With
+--proxy=only, the program loads the file's readable secrets too.
 
 --env-names sets each variable that a file such as .env.example names, and ignores the file's
 values. It fails with a list of those that are neither stored nor already set.
@@ -40,10 +41,11 @@ runs use them, and commands such as "hexrd list" and "hexrd put" need no configu
 A directory without a project also remembers the agent that a program declares with
 @hexr_agent. For a launcher such as pytest, record the roles with "hexrd project roles".
 
-For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
-base URL points to the broker. The broker injects the value into each request, so the program
-never has the key. Use --proxy for programs that do not read a base URL. Both --proxy and the
-dev cluster's broker follow your shell's HTTPS_PROXY and NO_PROXY.
+For a brokered secret ("hexrd put --broker"), the program gets a placeholder. The broker injects
+the value into each request, so the program never has the key. With --proxy=only, hexrd is the
+program's HTTPS proxy, and changes no base URL. Without the flag, it points base URLs such as
+OPENAI_BASE_URL at the broker. Plain --proxy does both, for clients that ignore a proxy, such
+as Java's. The proxy and the dev cluster's broker follow your shell's HTTPS_PROXY and NO_PROXY.
 
 --env sets an additional variable to a placeholder, or to the value of a plain secret. Root and
 all processes of the same user can read an environment, and CMD's children inherit it. --file
@@ -66,7 +68,7 @@ hexrd run overrides variables that are already set.
 As with env(1), CMD replaces hexrd run and keeps its process ID, so signals and the exit status
 are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be executed.
 With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal N kills CMD.`,
-		Example: `  hexrd run --import .env -- python agent.py
+		Example: `  hexrd run --import .env --proxy=only -- python agent.py
   hexrd run -- python agent.py
   hexrd run --sandbox --write .git -- claude
   hexrd run --env DATABASE_URL=db/url -- python agent.py

@@ -33,6 +33,7 @@ type Service struct {
 	Git, Lead       bool
 	ReadOnly        bool `yaml:"read-only"`
 	Note            string
+	BaseNote        string `yaml:"base-note"`
 
 	variable string // see In
 }
@@ -108,6 +109,14 @@ func (s Service) NeedsProxy() bool { return len(s.Base.Variables) == 0 || s.Base
 // NeedsProxyIn is NeedsProxy for a key in a variable. The readers of an unusual variable know no base URL.
 func (s Service) NeedsProxyIn(variable string) bool {
 	return s.NeedsProxy() || !slices.Contains(s.Keys, variable) && variable != s.Shared
+}
+
+// NoteFor returns what to tell whoever hides the key at path, or "".
+func (s Service) NoteFor(path string, setsBaseURL bool) string {
+	if setsBaseURL && s.BaseNote != "" {
+		return s.BaseNote
+	}
+	return strings.ReplaceAll(s.Note, "{}", path)
 }
 
 // Issuer returns the service whose prefix a key has.

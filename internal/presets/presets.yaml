@@ -29,6 +29,7 @@
 #   git          git gets the key for the targets that use basic authentication
 #   read-only    its GET and HEAD requests change nothing, so `hexrd limit --read-only` accepts its keys
 #   note         what an import says about calls that differ or miss the broker even with --proxy, with {} for the key's path
+#   base-note    what it says instead if hexrd sets the service's base URL, which --proxy=only does not
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them:
 # a rollback recognizes an earlier preset as the start of today's.
@@ -186,7 +187,7 @@
   shared: GOOGLE_API_KEY # Maps and Search use it too
   base: {variables: [GOOGLE_GEMINI_BASE_URL], refused-by: [gemini, gemini-cli], missed-by: [Gemini Live, googleapiclient, "@ai-sdk/google"]}
   targets: [{to: generativelanguage.googleapis.com, header: x-goog-api-key}]
-  note: uploads with Node's @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before you create the client
+  base-note: uploads with Node's @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before you create the client
   source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
 
 - name: github
@@ -335,7 +336,7 @@
   prefix: sk-(proj|svcacct)-
   format: sk-(proj|svcacct)-[\w-]{48,}|sk-[\w-]{20,}T3BlbkFJ[\w-]{20,}
   targets: [{to: api.openai.com/v1}]
-  note: if you use LangChain, pass `ChatOpenAI(stream_usage=True)`. It otherwise counts no streamed tokens, because hexrd sets OPENAI_BASE_URL
+  base-note: if you use LangChain, pass `ChatOpenAI(stream_usage=True)`. It otherwise counts no streamed tokens, because hexrd sets OPENAI_BASE_URL
   source: github.com/vercel/ai, packages/openai/src/openai-provider.ts
 
 - name: openrouter

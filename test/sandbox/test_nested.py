@@ -70,3 +70,11 @@ def test_a_refusal_names_the_remedy(sh: User) -> None:
     assert "hexrd project allow" in said
     for command in ("project allow --reach denied.test", "project accept A"):
         assert "outside" in sh(f"{RUN} -- env -i PATH=$PATH HOME=$HOME hexrd {command}", code=2)
+
+
+@pytest.mark.parametrize("nested", ["", "hexrd run --", "env -i PATH=$PATH HOME=$HOME hexrd run --only OPENAI_API_KEY --"])
+def test_proxy_only_is_remembered(sh: User, nested: str) -> None:
+    sh("hexrd run --import /dev/null --proxy=only -- true")
+    seen = sh(f"{RUN} -- {nested} env")
+    assert "hexr~OPENAI_API_KEY" in seen
+    assert "OPENAI_BASE_URL" not in seen

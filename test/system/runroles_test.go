@@ -66,6 +66,7 @@ func TestRunInProduction(t *testing.T) {
 		for _, flag := range []string{"--env-names stripe", "--env STRIPE_API_KEY=STRIPE_API_KEY", "--only STRIPE_API_KEY"} {
 			run(t, "HTTPS_PROXY= hexrd run --identity a "+flag+" sh -c 'echo [$HTTPS_PROXY]'", "^hexrd: STRIPE_API_KEY .* only with --proxy\n[[]]\n$")
 			run(t, "hexrd run --identity a --proxy "+flag+" true", "^$")
+			run(t, "hexrd run --identity a --proxy=only "+flag+" printenv HTTPS_PROXY", "^http://hexrd:")
 		}
 	})
 	t.Run("an entry point switches users", func(t *testing.T) {

@@ -30,7 +30,7 @@ for url, secret, model in [
         hexr_llm(provider="openai", model=model, prompt="Why?", base_url=url, secret=secret)
         print("priced" if spans.get_finished_spans()[-1].attributes.get("operation.cost") else "free")
     except AccessDeniedError as err:
-        print("needs-proxy" if "`hexrd run --proxy`" in str(err) else "denied")
+        print("needs-proxy" if "`hexrd run --proxy=only`" in str(err) else "denied")
 """
 
 

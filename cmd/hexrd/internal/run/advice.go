@@ -16,6 +16,7 @@ var composeFiles = []string{"compose.yaml", "compose.yml", "docker-compose.yaml"
 // adviseOnFiles warns of .env files that disagree with the cluster, or that a container would get instead of hexrd's variables.
 func (r *run) adviseOnFiles(access *program.Access, env program.Env) {
 	access.OfferImport(env, r.leftovers())
+	access.WarnOfSiblings(env, r.rewritten(), r.knownFiles())
 	if rewritten := r.rewritten(); len(rewritten.Files) > 0 {
 		access.CheckRewritten(env, rewritten)
 	} else if r.who.DevDir != "" && len(access.Brokered()) > 0 && r.usesContainers() {
@@ -36,25 +37,27 @@ func (r *run) usesContainers() bool {
 // adviseOnImport names the calls that would miss the broker. Ordinary starts report only the failures that happen.
 func (r *run) adviseOnImport(access *program.Access, env program.Env) {
 	hasIdentity := len(r.Only) == 0
-	for _, line := range append(presetNotes(access.Brokered(), r.proxy.Proxies()), sourcecode.MCPServers(r.Command, env.Vars, hasIdentity)...) {
+	isOurs := func(name string) bool { return env.Vars[name] != "" && env.Vars[name] != access.Readable()[name] }
+	for _, line := range append(r.presetNotes(access.Brokered(), isOurs), sourcecode.MCPServers(r.Command, env.Vars, r.advisedProxy(), hasIdentity)...) {
 		access.Say("%s", line)
 	}
 }
 
-func presetNotes(hidden []*hexrv1.SecretInfo, proxy bool) (notes []string) {
+// presetNotes returns the notes of the services of the hidden keys. isOurs reports whether hexrd chose a variable's value.
+func (r *run) presetNotes(hidden []*hexrv1.SecretInfo, isOurs func(name string) bool) (notes []string) {
 	var missed []string
 	for _, service := range presets.All {
 		i := slices.IndexFunc(hidden, func(s *hexrv1.SecretInfo) bool { return s.GetBinding().GetService() == service.Name })
 		if i < 0 {
 			continue
 		}
-		if service.Note != "" {
-			notes = append(notes, "note: "+strings.ReplaceAll(service.Note, "{}", hidden[i].GetPath()))
+		if note := service.NoteFor(hidden[i].GetPath(), slices.ContainsFunc(service.Base.Variables, isOurs)); note != "" {
+			notes = append(notes, "note: "+note)
 		}
 		missed = append(missed, service.Base.MissedBy...)
 	}
-	if !proxy && len(missed) > 0 {
-		notes = append(notes, "note: you need --proxy if you use "+strings.Join(missed, " or "))
+	if !r.proxy.Proxies() && len(missed) > 0 {
+		notes = append(notes, "note: you need "+r.advisedProxy().Flag()+" if you use "+strings.Join(missed, " or "))
 	}
 	return notes
 }

@@ -5,20 +5,25 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 func TestPresetNotes(t *testing.T) {
 	for _, c := range []struct {
 		service, want string
-		proxy         bool
+		proxy         dev.ProxyMode
 	}{
-		{"stripe", "", true},
-		{"groq", "", true},
-		{"groq", "--proxy if you use @ai-sdk/groq", false},
-		{"openai", "stream_usage=True", true},
-		{"postmark", "`hexrd put MY_KEY --broker none`", true},
+		{"stripe", "", dev.ProxyOn},
+		{"groq", "", dev.ProxyOn},
+		{"groq", "--proxy if you use @ai-sdk/groq", dev.ProxyOff},
+		{"openai", "stream_usage=True", dev.ProxyOn},
+		{"postmark", "`hexrd put MY_KEY --broker none`", dev.ProxyOn},
+		{"postmark", "`hexrd put MY_KEY --broker none`", dev.ProxyOnly},
+		{"openai", "", dev.ProxyOnly},
+		{"gemini", "", dev.ProxyOnly},
 	} {
-		got := strings.Join(presetNotes([]*hexrv1.SecretInfo{{Path: "MY_KEY", Binding: &hexrv1.Binding{Service: c.service}}}, c.proxy), "\n")
+		r, isOurs := run{proxy: c.proxy}, func(string) bool { return c.proxy.SetsBaseURLs() }
+		got := strings.Join(r.presetNotes([]*hexrv1.SecretInfo{{Path: "MY_KEY", Binding: &hexrv1.Binding{Service: c.service}}}, isOurs), "\n")
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: got %q", c, got)
 		}

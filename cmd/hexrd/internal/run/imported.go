@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"regexp"
@@ -22,7 +23,7 @@ func isProjectFile(relative string) bool {
 // importFiles stores the variables, and only then takes the keys out of the files that are to be rewritten.
 func (r *run) importFiles(ctx context.Context, imports *importer.Dotenv) error {
 	to := importer.Dev{
-		Dir: r.who.DevDir, Proxy: r.proxy, NewProject: r.added != nil && !r.hadSecrets, Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
+		Dir: r.who.DevDir, Proxy: r.proxy, NewProject: r.isNewProject(), Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
 		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(),
 	}
 	for _, file := range to.Rewritten {
@@ -57,10 +58,16 @@ func (r *run) rememberFiles(ctx context.Context) error {
 	})
 }
 
+// project returns the agent's project in or above the working directory, or a zero one.
+func (r *run) project() dev.Project {
+	p, _ := r.place.Nearest().Of(cmp.Or(caller.AgentOf(r.ids), r.outerAgent))
+	return p
+}
+
 // leftovers returns ./.env and the project's imported files, which may no longer exist. It omits the rewritten ones,
 // and those that this run imports.
 func (r *run) leftovers() []string {
-	p, _ := r.place.Nearest().Of(caller.AgentOf(r.ids))
+	p := r.project()
 	files, imports := r.relative(p.Path(), p.Files), r.relative(r.place.Dir, r.Imports)
 	if !slices.Contains(files, ".env") {
 		files = slices.Insert(files, 0, ".env")
@@ -69,6 +76,16 @@ func (r *run) leftovers() []string {
 	return slices.DeleteFunc(files, func(file string) bool {
 		return slices.Contains(imports, file) || slices.Contains(rewritten, r.target(file))
 	})
+}
+
+// knownFiles returns the absolute paths of ./.env and of the project's files, including those that this run imports.
+func (r *run) knownFiles() (files []string) {
+	w := r.rewritten()
+	imports := slices.DeleteFunc(r.relative(r.place.Dir, r.Imports), func(file string) bool { return !isProjectFile(file) })
+	for _, file := range slices.Concat(r.leftovers(), imports, r.relative(w.Project, w.Files)) {
+		files = append(files, filepath.Join(r.place.Dir, file))
+	}
+	return files
 }
 
 // relative returns the paths from the working directory to files that are absolute or relative to dir.

@@ -34,7 +34,7 @@ func (r *run) nest(ctx context.Context, flags client.Config) error {
 	}
 	r.Broker = cmp.Or(r.Broker, outer.Broker)
 	if r.Proxy == nil {
-		r.proxy = dev.ProxyOn
+		r.proxy = outer.Mode.WithProxy()
 	}
 	r.nested = program.Nested{Proxy: outer.Proxy}
 	if r.As == "" {

@@ -24,6 +24,8 @@ type run struct {
 	place caller.Workplace
 	proxy dev.ProxyMode
 
+	outerAgent string // see followOuterRun
+
 	plan     *sandbox.Plan // nil: no sandbox
 	widening *dev.Sandbox  // the flags of plan, as a project remembers them
 	nested   program.Nested
@@ -59,6 +61,9 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 	switch {
 	case !r.who.Configured:
 	case r.As == "":
+		if err := r.followOuterRun(ctx); err != nil {
+			return nil, err
+		}
 		return r, r.chooseSandbox()
 	case r.who.DevDir == "":
 		return nil, exit.Usagef("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role")
@@ -92,9 +97,7 @@ func (r *run) choose(ctx context.Context, flags client.Config, projects dev.Proj
 		}
 		r.Caller.Say("running as agent %s, %s", r.ids, r.why)
 	}
-	if project, found := r.place.Nearest().Of(caller.AgentOf(r.ids)); found && r.Proxy == nil && !r.who.Configured {
-		r.proxy = project.ProxyMode()
-	}
+	r.chooseProxy(caller.AgentOf(r.ids))
 	if r.who, err = caller.InDev(ctx, r.place.Control, flags, withMain(r.ids)); err != nil {
 		return err
 	}

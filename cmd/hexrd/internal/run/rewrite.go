@@ -72,7 +72,7 @@ func (r *run) rewrittenAfter(p dev.Project) []string {
 
 // rewritten returns the project's files with placeholders.
 func (r *run) rewritten() program.Rewritten {
-	p, _ := r.place.Nearest().Of(caller.AgentOf(r.ids))
+	p := r.project()
 	if len(r.Imports) > 0 {
 		p, _ = r.place.Projects.At(r.place.Dir).Of(caller.AgentOf(r.ids))
 		p.Dir = r.place.Dir

@@ -39,7 +39,7 @@ type Options struct {
 }
 
 // ErrOthers is the error for a wrong use of --others.
-var ErrOthers = exit.Usagef("--others: use allow or deny, with --proxy")
+var ErrOthers = exit.Usagef("--others: use allow or deny, with --proxy=only or --proxy")
 
 // Program runs a program, and usually replaces this process with it. Otherwise it returns the exit code.
 func Program(ctx context.Context, o Options) (int, error) { return launch.Run(ctx, o.prepare) }
@@ -81,7 +81,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	}
 	access, err := program.Open(ctx, program.Config{
 		Selection: r.Selection, Names: names, Caller: r.who, Roles: r.roles, Shell: shell, Log: log,
-		Inherited: inherited, Nested: r.nested, AllowHeld: r.plan != nil,
+		Inherited: inherited, Nested: r.nested, AllowHeld: r.plan != nil, Loaded: r.rewritten().Loaded(r.proxy),
 	})
 	if err != nil {
 		return p, err

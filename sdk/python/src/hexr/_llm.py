@@ -232,7 +232,7 @@ def _route(
             return url, text
         raise AccessDeniedError(
             "the key is hidden, and this base URL does not lead through the broker: pass that service's key as secret=, "
-            "and start the program with `hexrd run --proxy`",
+            "and start the program with `hexrd run --proxy=only`",
             code="PERMISSION_DENIED",
             reason="BROKERED",
             path=secret or provider.secret,

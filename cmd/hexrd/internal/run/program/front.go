@@ -56,6 +56,8 @@ type Endpoints struct {
 	Databases []string // hosts that the front leads to
 	Dir       string   // has all of the program's files
 	CAs       string   // a file that includes the proxy's CA
+
+	Mode dev.ProxyMode // for nested runs
 }
 
 // front sets up the program's local end of the broker, and the variables that lead there.
@@ -91,6 +93,7 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 	if err := f.start(ctx); err != nil {
 		return Front{}, err
 	}
+	f.dropLoaded()
 	return Front{f.Env, f.listEndpoints()}, nil
 }
 
@@ -184,7 +187,7 @@ func (f *front) warnOfUnreplaced() func(path, host string) {
 // listEndpoints uses only variables that becomeProxy has replaced, since the program can store any other.
 func (f *front) listEndpoints() Endpoints {
 	keys := f.roles.brokered()
-	e := Endpoints{Ports: []string{f.address}, Proxy: f.proxyURL(), Broker: f.socket, Bound: boundServices(keys), CAs: f.Vars["SSL_CERT_FILE"], Dir: f.life.dir}
+	e := Endpoints{Ports: []string{f.address}, Proxy: f.proxyURL(), Broker: f.socket, Bound: boundServices(keys), CAs: f.Vars["SSL_CERT_FILE"], Dir: f.life.dir, Mode: f.opts.Proxy}
 	for _, key := range keys {
 		if t := targets.Database(key.GetBinding()); t != nil {
 			e.Ports, e.Databases = append(e.Ports, f.Postgres.Addr().String()), append(e.Databases, t.GetHost())

@@ -132,6 +132,8 @@ func (p placeholders) presetVariables(preset presets.Service, path string) map[s
 	vars := map[string]string{}
 	if p.opts.Proxy.SetsBaseURLs() {
 		vars = p.baseVariables(preset, path)
+	} else {
+		p.dropOuterBaseURLs(preset)
 	}
 	for _, name := range preset.Keys {
 		vars[name] = placeholderOf(path, p.all[path].GetBinding())
@@ -156,6 +158,15 @@ func (p placeholders) baseVariables(preset presets.Service, path string) map[str
 		}
 	}
 	return vars
+}
+
+// dropOuterBaseURLs keeps the program from inheriting those that an outer `hexrd run` has pointed at its own front.
+func (p placeholders) dropOuterBaseURLs(preset presets.Service) {
+	for name := range strings.SplitSeq(p.Shell.Get(variablesEnv), ",") {
+		if _, toService := preset.Route(p.Shell.Get(name)); toService && slices.Contains(preset.Base.Variables, name) {
+			p.disinherit(name)
+		}
+	}
 }
 
 // endpointVariables leads the clients of Azure OpenAI or of a gateway to the front. It returns the base URL variables to replace

@@ -26,6 +26,7 @@ type Selection struct {
 type Config struct {
 	Selection
 	Names     []string // variables that the program must get, each from the secret of its name
+	Loaded    []string // variables that it loads from rewritten files; their readable secrets are not set
 	Caller    caller.Caller
 	Roles     []caller.Role
 	Inherited bool // the identities come from the environment, as in a nested run

@@ -39,7 +39,7 @@ func (a *Access) CheckRewritten(env Env, w Rewritten) {
 		return
 	}
 	var parsed dotenv.Env
-	var pasted, orphaned, outdated, adapted []string
+	var pasted, orphaned, outdated, adapted, unused []string
 	for _, file := range w.Files {
 		for _, v := range localVariables(a.Log, &parsed, filepath.Join(w.Project, file)) {
 			if a.isPasted(v) && !slices.Contains(pasted, v.Name) {
@@ -51,6 +51,10 @@ func (a *Access) CheckRewritten(env Env, w Rewritten) {
 		stored, readable := a.plain.Vars[v.Name]
 		switch given, set := env.Vars[v.Name]; {
 		case v.Value == given, v.Value == "", environ.IsOwn(v.Name), slices.Contains(pasted, v.Name):
+		case readable && a.leavesToLoader(v.Name):
+			if v.Value != stored {
+				unused = append(unused, v.Name)
+			}
 		case readable && v.Value == stored:
 			adapted = append(adapted, v.Name)
 		case strings.HasSuffix(v.Value, placeholderOf(v.Name, nil)) && (readable || !set && !a.roles.have(v.Name)):
@@ -68,6 +72,9 @@ func (a *Access) CheckRewritten(env Env, w Rewritten) {
 	}
 	if len(outdated) > 0 {
 		a.Say("%s differs from what hexrd sets for %s. Remove the line, or import it with %s", files, notice.ShortList(outdated), a.importCommand(w))
+	}
+	if len(unused) > 0 {
+		a.Say("the program loads %s from %s, which differs from the stored value. Remove the line, or import it with %s", notice.ShortList(unused), files, a.importCommand(w))
 	}
 	if len(adapted) > 0 && w.Imported {
 		a.Say("hexrd has stored %s, and adapts the value for the broker. If the program loads %s with override, remove the line", notice.ShortList(adapted), files)

@@ -164,7 +164,9 @@ func (a *Access) readValues(ctx context.Context, paths map[string]string) error 
 		case slices.Contains(held, r.Path):
 		case environ.CanHold(name, text):
 			a.plain.Vars[name] = text
-			a.sayReplaced(name, text)
+			if !a.leavesToLoader(name) {
+				a.sayReplaced(name, text)
+			}
 		case named:
 			return fmt.Errorf("%s: an environment variable cannot hold a zero byte or a value of 128 KiB: use --file", name)
 		default:

@@ -50,7 +50,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	p.Proxy, p.Nodes, p.Outbound = e.Proxy, cluster.Addrs, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
 		bundle, err := os.ReadFile(cluster.BundleFile)
-		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e.Broker, cluster.Addrs)); err != nil {
+		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e, cluster.Addrs)); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -20,12 +21,13 @@ type Outer struct {
 	Nodes         []string
 	Workload      string // the Workload API, as a URL
 	Broker, Proxy string // a socket, and the front's URL
+	Mode          dev.ProxyMode
 }
 
 // offerNestedRuns is only for a sandbox that has an identity.
-func (p *Plan) offerNestedRuns(broker string, nodes []string) error {
-	p.Broker = broker
-	text, err := json.Marshal(Outer{Nodes: nodes, Workload: "unix://" + p.socket(workloadSocket), Broker: p.socket(brokerSocket), Proxy: p.Proxy})
+func (p *Plan) offerNestedRuns(e program.Endpoints, nodes []string) error {
+	p.Broker = e.Broker
+	text, err := json.Marshal(Outer{Nodes: nodes, Workload: "unix://" + p.socket(workloadSocket), Broker: p.socket(brokerSocket), Proxy: p.Proxy, Mode: e.Mode})
 	if err != nil {
 		return err
 	}

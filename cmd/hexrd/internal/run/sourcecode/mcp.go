@@ -8,6 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -22,15 +23,15 @@ var (
 
 // MCPServers returns advice for each MCP server that a command would start with a placeholder, but without the variables that
 // lead to the broker. MCP's SDKs pass on little more than PATH and HOME. vars are the variables that hexrd gives the command,
-// and hasIdentity says whether the command can use `hexrd run` itself.
-func MCPServers(command []string, vars map[string]string, hasIdentity bool) (advice []string) {
+// proxy is the mode to recommend, and hasIdentity says whether the command can use `hexrd run` itself.
+func MCPServers(command []string, vars map[string]string, proxy dev.ProxyMode, hasIdentity bool) (advice []string) {
 	hidden := hiddenPaths(vars)
 	if len(hidden) == 0 {
 		return nil
 	}
 	for _, env := range scrubbedEnvironments(sourceOf(command)) {
-		if names, flags := strandedKeys(env, hidden); len(names) > 0 {
-			advice = append(advice, mcpAdvice(names, flags, hasIdentity))
+		if names, flags := strandedKeys(env, hidden, vars); len(names) > 0 {
+			advice = append(advice, mcpAdvice(names, flags, proxy, hasIdentity))
 		}
 	}
 	slices.Sort(advice)
@@ -63,7 +64,8 @@ func scrubbedEnvironments(source string) (envs []string) {
 
 // strandedKeys returns the variables of an environment that get a placeholder without its base URL, and the --env flags that
 // `hexrd run --only` needs to find their secrets.
-func strandedKeys(env string, hidden map[string]string) (names []string, flags string) {
+func strandedKeys(env string, hidden, vars map[string]string) (names []string, flags string) {
+	leadsToFront := func(base string) bool { return strings.Contains(env, base) && strings.HasPrefix(vars[base], "http://") }
 	for entry := range strings.SplitSeq(env, ",") {
 		mentioned := variable.FindAllString(entry, -1)
 		if len(mentioned) == 0 {
@@ -73,7 +75,7 @@ func strandedKeys(env string, hidden map[string]string) (names []string, flags s
 		service, _ := presets.Of(name)
 		origins := slices.Concat(mentioned[1:], []string{name}, service.Keys) // the value may come through a local variable
 		i := slices.IndexFunc(origins, func(origin string) bool { return hidden[origin] != "" })
-		if i < 0 || slices.ContainsFunc(service.Base.Variables, func(base string) bool { return strings.Contains(env, base) }) {
+		if i < 0 || slices.ContainsFunc(service.Base.Variables, leadsToFront) {
 			continue
 		}
 		names = append(names, name)
@@ -84,11 +86,11 @@ func strandedKeys(env string, hidden map[string]string) (names []string, flags s
 	return names, flags
 }
 
-func mcpAdvice(names []string, flags string, hasIdentity bool) string {
+func mcpAdvice(names []string, flags string, proxy dev.ProxyMode, hasIdentity bool) string {
 	const whole = "the whole environment (os.environ or process.env)"
-	remedy := "Use --proxy, and pass it " + whole
+	remedy := "Use " + proxy.Flag() + ", and pass it " + whole
 	if hasIdentity {
-		remedy = fmt.Sprintf("Start it as `hexrd run --proxy --only %s%s -- SERVER`, and pass that command %s", strings.Join(names, ","), flags, whole)
+		remedy = fmt.Sprintf("Start it as `hexrd run %s --only %s%s -- SERVER`, and pass that command %s", proxy.Flag(), strings.Join(names, ","), flags, whole)
 	}
 	return fmt.Sprintf("an MCP server gets a placeholder in %s without the variables that lead to the broker, so its requests will fail. %s",
 		strings.Join(names, ", "), remedy)

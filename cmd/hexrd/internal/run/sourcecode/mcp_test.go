@@ -5,11 +5,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 var mcpVariables = map[string]string{
 	"BRAVE_API_KEY": "BSAx7hexr~BRAVE_API_KEY", "GITHUB_TOKEN": "hexr~keys~github", "OPENAI_API_KEY": "hexr~OPENAI_API_KEY",
 	"READABLE": "value", "DATABASE_URL": "postgres://shop:key.hexr~DATABASE_URL@127.0.0.1:5000/shop",
+	"OPENAI_BASE_URL": "http://127.0.0.1:5001/key/api.openai.com/v1", "GROQ_API_KEY": "hexr~GROQ_API_KEY",
 }
 
 // mcpSources has the arguments of --only that each source needs.
@@ -20,6 +23,7 @@ var mcpSources = map[string]string{
 	`env={**get_default_environment(), "BRAVE_API_KEY": key}`:                    "BRAVE_API_KEY",
 	"const serverEnv = {\n  KEY: process.env.BRAVE_API_KEY!,\n}":                 "KEY --env KEY=BRAVE_API_KEY",
 	`env={"GITHUB_PAT": token}`:                                                  "GITHUB_PAT --env GITHUB_PAT=keys/github",
+	`env={"GROQ_API_KEY": key, "GROQ_BASE_URL": url}`:                            "GROQ_API_KEY",
 
 	`env={**os.environ, "BRAVE_API_KEY": key}`:            "",
 	`env=dict(os.environ.copy(), BRAVE_API_KEY=key)`:      "",
@@ -38,8 +42,8 @@ func TestMCPServers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, file := range []string{"tools.py", "tools.ts"} {
-			got := MCPServers([]string{"interpreter", file}, mcpVariables, true)
-			if only == "" && got != nil || only != "" && (len(got) != 1 || !strings.Contains(got[0], "--only "+only+" -- SERVER")) {
+			got := MCPServers([]string{"interpreter", file}, mcpVariables, dev.ProxyOnly, true)
+			if only == "" && got != nil || only != "" && (len(got) != 1 || !strings.Contains(got[0], "--proxy=only --only "+only+" -- SERVER")) {
 				t.Errorf("%s from %s: got %q, want %q", source, file, got, only)
 			}
 		}
@@ -69,7 +73,7 @@ func FuzzStrandedKeys(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, source string) {
 		for _, env := range scrubbedEnvironments(source) {
-			names, _ := strandedKeys(env, hiddenPaths(mcpVariables))
+			names, _ := strandedKeys(env, hiddenPaths(mcpVariables), mcpVariables)
 			for _, name := range names {
 				if !strings.Contains(source, name) {
 					t.Errorf("found %q in %q", name, source)

@@ -1,0 +1,55 @@
+package program
+
+import (
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// Loaded returns Config.Loaded for a mode. A loader keeps a variable that is already set, so with --proxy=only hexrd sets none that
+// the files provide. The exceptions are those that it adapts, and base URLs, which the Python SDK reads before any loader runs.
+func (w Rewritten) Loaded(mode dev.ProxyMode) (names []string) {
+	if mode != dev.ProxyOnly {
+		return nil
+	}
+	exported := Adapted()
+	for _, service := range presets.All {
+		exported = append(exported, service.Base.Variables...)
+	}
+	for _, v := range w.parse().Variables() {
+		provided := v.Value != "" && !dotenv.IsSample(v.Value) && !strings.Contains(v.Value, hexrv1.PlaceholderMark)
+		if provided && !slices.Contains(exported, v.Name) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
+// parse reads the files. CheckRewritten reports what is wrong with them.
+func (w Rewritten) parse() *dotenv.Env {
+	var parsed dotenv.Env
+	for _, file := range w.Files {
+		localVariables(&notice.Log{Writer: io.Discard}, &parsed, filepath.Join(w.Project, file))
+	}
+	return &parsed
+}
+
+// leavesToLoader reports whether a variable is a readable secret that the program gets from its own files, and not from hexrd.
+func (a *Access) leavesToLoader(name string) bool {
+	stored := a.roles[0].secrets.all[name]
+	return slices.Contains(a.cfg.Loaded, name) && !a.isNamed(name) && stored != nil && visibility.Of(stored) == visibility.Readable
+}
+
+// dropLoaded removes those variables. It follows the front's start, which looks for DSNs in them.
+func (f *front) dropLoaded() {
+	maps.DeleteFunc(f.Vars, func(name, _ string) bool { return f.leavesToLoader(name) })
+}

@@ -1,0 +1,75 @@
+package program
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+var (
+	dotenvName   = regexp.MustCompile(`^\.env($|[._-])`)
+	templateName = regexp.MustCompile(`(?i)[._-](examples?|samples?|template|tmpl|tpl|dist|defaults?|schema)($|[._-])`)
+)
+
+// siblings returns the other .env files in the directories of known, without templates. The paths are absolute.
+func siblings(known []string) (files []string) {
+	var dirs, seen []string
+	for _, file := range known {
+		dirs, seen = append(dirs, filepath.Dir(file)), append(seen, dev.RealPath(file))
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		entries, _ := os.ReadDir(dir) // it may be gone
+		for _, entry := range entries {
+			name, file := entry.Name(), filepath.Join(dir, entry.Name())
+			if dotenvName.MatchString(name) && !templateName.MatchString(name) && !slices.Contains(seen, dev.RealPath(file)) {
+				files = append(files, file)
+			}
+		}
+	}
+	return files
+}
+
+// WarnOfSiblings names the values that env overrides in files such as .env.test. They are beside the known files, whose paths are
+// absolute, and which have warnings of their own.
+func (a *Access) WarnOfSiblings(env Env, w Rewritten, known []string) {
+	if !a.inDev() {
+		return
+	}
+	var found []string
+	for _, file := range siblings(known) {
+		var names []string
+		for _, v := range localVariables(&notice.Log{Writer: io.Discard}, w.parse(), file) { // it may refer to the variables of w
+			if a.overrides(env, v) {
+				names = append(names, v.Name)
+			}
+		}
+		if len(names) > 0 {
+			found = append(found, notice.ShortList(names)+" in "+hexrv1.Printable(strings.TrimPrefix(file, w.Project+"/")))
+		}
+	}
+	if len(found) > 0 {
+		a.Say("warning: hexrd's values override %s. To use such a file's value, run `hexrd run -- env -u NAME COMMAND`", strings.Join(found, "; "))
+	}
+}
+
+// overrides reports whether env sets a variable, and the file has neither that value nor the one that it stands for.
+func (a *Access) overrides(env Env, v dotenv.Variable) bool {
+	if given, set := env.Vars[v.Name]; !set || given == v.Value || strings.Contains(v.Value, hexrv1.PlaceholderMark) {
+		return false
+	}
+	if stored, readable := a.plain.Vars[v.Name]; readable {
+		return stored != v.Value
+	}
+	key := a.roles[0].secrets.all[v.Name]
+	return key == nil || !importer.HasReceipt(a.cfg.Caller.DevDir, key, []byte(v.Value))
+}

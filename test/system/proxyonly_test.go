@@ -1,0 +1,63 @@
+package system
+
+import "testing"
+
+func TestProxyOnly(t *testing.T) {
+	t.Parallel()
+	const (
+		mode        = ` sh -c 'echo "${HTTPS_PROXY:+proxy}/${OPENAI_BASE_URL+base}${OPENAI_API_BASE+s}"'`
+		only, plain = "(^|\n)proxy/\n$", "(^|\n)proxy/bases\n$"
+		gateway     = `# hexrd: --to https://a.test --header 'X-Key: {}'\nOPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1/`
+	)
+	runRewriteSteps(t, []projectStep{
+		{"shop", `import "OPENAI_API_KEY=sk$key\nGEMINI_API_KEY=g$key\nA_KEY=$key" --proxy=only 2>said; cat said; ! grep BASE_URL said`, "--proxy=only"},
+		{"shop/src", "hexrd run" + mode, only},
+		{"shop", "import MORE=1; hexrd run" + mode, only},
+		{"shop", "hexrd run $0 run" + mode, only},
+		{"shop", "hexrd run $0 run --only OPENAI_API_KEY" + mode, only},
+		{"shop", "hexrd run $0 run --as dev/shop/tool" + mode, only},
+		{"shop", "hexrd run --proxy $0 run --proxy=only" + mode, only},
+		{"elsewhere", "hexrd run --as dev/shop" + mode, only},
+		{"shop", `set -a; . "$(hexrd project env)";` + mode, only},
+		{"shop", "hexrd hide" + mode + " 2>/dev/null", only},
+		{"shop", "hexrd hide --yes A_KEY=a.test ~/call a.test; hexrd run ~/call a.test; hexrd run" + mode, "remembering --proxy=only.*accepted.*" + only},
+		{"shop", "echo tvly-$key | hexrd put TAVILY_API_KEY", "--broker tavily`\n"},
+		{"shop", "hexrd project list; hexrd project list --output json", `dev/shop +only .*"proxy": ?true,\s*"proxy_only": ?true`},
+		{"shop", "hexrd run --proxy=T" + mode, plain},
+		{"shop", "hexrd run --proxy=0" + mode, "\n/bases\n$"},
+		{"shop", "hexrd run --proxy=onyl true || echo $?", "use only, true or false.*\n2\n$"},
+		{"linked", "hexrd project link dev/shop; hexrd run" + mode, only},
+		{"linked", "hexrd project link dev/shop --proxy; hexrd run" + mode, plain},
+		{"linked", "hexrd project link dev/shop --proxy=only; hexrd run" + mode, only},
+
+		{"java", "import OPENAI_API_KEY=$key --proxy; hexrd run" + mode, "stream_usage.*" + plain},
+		{"java", "hexrd run $0 run --only OPENAI_API_KEY" + mode, "\n/bases\n$"},
+		{"new", "write OPENAI_API_KEY=$key; hexrd run true; hexrd run --import .env true", "FILE --proxy=only.*you need --proxy=only if"},
+		{"new", "hexrd run --import .env true", "you need --proxy if"},
+		{"gateway", `import "` + gateway + `" --allow-host a.test --proxy=only; hexrd run sh -c 'echo $OPENAI_BASE_URL; curl -sS -H "X-Key: $OPENAI_API_KEY" $OPENAI_BASE_URL'`,
+			"\nhttps://a.test/v1/\naccepted by a.test\n$"},
+	})
+}
+
+func TestMoreSpecificFileIsNotSilentlyOverridden(t *testing.T) {
+	t.Parallel()
+	const (
+		show  = ` sh -c 'echo "[$DB_PASSWORD]"'`
+		start = "^[^\n]*running as[^\n]*\n"
+	)
+	runRewriteSteps(t, []projectStep{
+		{"shop", `write "OPENAI_API_KEY=$key\nDB_PASSWORD=development"; grep OPENAI .env >.env.old; mkfifo .env.pipe
+			echo DB_PASSWORD=test | tee .env.test .env.example .env.local.sample; rewrite --proxy=only`, ""},
+		{"shop", "hexrd run" + show, start + `\[\]\n$`},
+		{"shop", "hexrd run $0 run" + show, start + `\[\]\n$`},
+		{"shop", "DB_PASSWORD=shell hexrd run" + show, start + `\[shell\]\n$`},
+		{"shop", "hexrd run --env DB_PASSWORD=DB_PASSWORD" + show, `override DB_PASSWORD in .env.test\..*\[development\]`},
+		{"shop/src", "hexrd run --proxy" + show, start + `[^\n]*override DB_PASSWORD in .env.test\. [^\n]*\n\[development\]\n$`},
+		{"shop", "echo OPENAI_API_KEY=test | tee -a .env.test >.env.ci; hexrd run true; rm .env.ci .env.test",
+			start + `[^\n]*override OPENAI_API_KEY in .env.ci; OPENAI_API_KEY in .env.test\. [^\n]*\n$`},
+		{"shop", "echo rotated | hexrd put DB_PASSWORD; hexrd run" + show, `loads DB_PASSWORD from .env, .*\[\]\n$`},
+		{"shop", "grep -v DB_PASSWORD .env >rest; mv rest .env; hexrd run" + show, start + `\[rotated\]\n$`},
+		{"moved", "write MODEL=large; echo MODEL=small >.env.test; hexrd run --import .env --proxy=only rm .env; hexrd run true", "(override MODEL in .env.test.*){2}"},
+		{"watched", `write A_KEY=$key; rewrite --proxy=only; hexrd hide --yes A_KEY=a.test sh -ac '. ./.env; ~/call a.test'; hexrd run printenv A_KEY`, "hexr~A_KEY\n$"},
+	})
+}
