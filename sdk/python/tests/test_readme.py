@@ -9,7 +9,7 @@ from .conftest import REPOSITORY
 # release_readme.py types these, and looks for the patterns in what they print.
 TYPED = {
     "pip install ./sdk/python": r"Successfully installed .*hexr-",
-    "hexrd run --import .env --proxy -- python agent.py": r"hidden from the program.*the agent has \S*hexr~OPENAI_API_KEY",
+    "hexrd run --import .env --proxy=only -- python agent.py": r"hidden from the program.*the agent has \S*hexr~OPENAI_API_KEY",
     "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, [^\n]*\nthe agent has \S*hexr~OPENAI_API_KEY",
     "make demo": r"/writer +get +notes +denied.*/n4 +member.join.*That was the tour",
     "hexrd hide -- python agent.py": r"ACME_API_KEY +https://api.acme.test",
