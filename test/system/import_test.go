@@ -40,9 +40,10 @@ var importStories = map[string][]importStep{
 			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_API_KEY=acme-real-key-0123456789\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
 			`hidden from the program sent only to OPENAI_API_KEY https://api.openai.com/v1 .*secret but readable to hide it ` +
 				`ACME_API_KEY hexrd hide --as dev/table -- COMMAND DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
-				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy -- true plain settings PORT .*exit 0`,
+				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy=only -- true plain settings PORT .*exit 0`,
 		},
 		{"", "agent list", `ACME_API_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
+		{"", "import", `--import .env --proxy -- true`}, // by now, a program may rely on the base URLs
 		{"", "import --proxy", `0 added, 1 replaced, 4 unchanged .* TAVILY_API_KEY https://api.tavily.com`},
 		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hexrd`},
 		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},

@@ -149,7 +149,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
 			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "brokered for"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
-		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy -- true"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy=only -- true"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run --proxy=false true", "only with --proxy"},

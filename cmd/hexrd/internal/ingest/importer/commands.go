@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
@@ -33,12 +34,20 @@ func (p planner) command(needsProxy bool, allowedHosts ...string) string {
 		words = append(words, fileFlag, shell.Word(path))
 	}
 	if needsProxy || p.Proxy.Proxies() {
-		words = append(words, p.Proxy.WithProxy().Flag())
+		words = append(words, p.advisedProxy().Flag())
 	}
 	for _, host := range allowedHosts {
 		words = append(words, "--allow-host", host)
 	}
 	return strings.Join(words, " ") + end
+}
+
+// advisedProxy keeps the import's mode if that has a proxy. Otherwise it takes no base URLs from a program that may rely on them.
+func (p planner) advisedProxy() dev.ProxyMode {
+	if p.NewProject {
+		return cmp.Or(p.Proxy, dev.ProxyOnly)
+	}
+	return p.Proxy.WithProxy()
 }
 
 // runCommand returns the command that gives a program in production its variables.

@@ -31,7 +31,7 @@ func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	return planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log}, prod: to, kept: kept}.run(ctx, to.Client, to.Client)
+	return planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, NewProject: len(bindingsOf(kept)) == 0, Log: to.Log}, prod: to, kept: kept}.run(ctx, to.Client, to.Client)
 }
 
 // listStored returns what the scope's programs get, without the values.

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
@@ -34,7 +35,7 @@ func (d *Dotenv) Rewrite(ctx context.Context, to Dev) error {
 	if err != nil {
 		return err
 	}
-	changes := d.changes(to.Dir, stored)
+	changes := d.changes(to, stored)
 	for _, file := range to.Rewritten {
 		if err := d.rewriteFile(ctx, to, file, changes); err != nil {
 			return fmt.Errorf("the keys are stored, but %s was not rewritten: %w. Import it again with --rewrite", hexrv1.Printable(file), err)
@@ -71,11 +72,11 @@ func (d *Dotenv) rewriteFile(ctx context.Context, to Dev, file string, changes m
 }
 
 // changes decides what becomes of each variable's lines. A file can't hold a URL of the front, whose port differs between runs.
-func (d *Dotenv) changes(devDir string, stored calls.Stored) map[string]dotenv.Change {
-	changes, displaced := map[string]dotenv.Change{}, d.displaced(bindingsOf(stored))
+func (d *Dotenv) changes(to Dev, stored calls.Stored) map[string]dotenv.Change {
+	changes, displaced := map[string]dotenv.Change{}, d.displaced(bindingsOf(stored), to.Proxy)
 	for _, v := range d.env.Variables() {
 		key := stored.All[v.Name]
-		if b := key.GetBinding(); b != nil && (isNoKey(v.Value) || HasReceipt(devDir, key, []byte(v.Value))) {
+		if b := key.GetBinding(); b != nil && (isNoKey(v.Value) || HasReceipt(to.Dir, key, []byte(v.Value))) {
 			changes[v.Name] = dotenv.Change{Value: b.GetLead() + broker.Placeholder(v.Name), CommentOut: targets.Database(b) != nil}
 		} else if value, readable := stored.Plain[v.Name]; readable && value == v.Value && displaced[v.Name] {
 			changes[v.Name] = dotenv.Change{CommentOut: true}
@@ -86,10 +87,13 @@ func (d *Dotenv) changes(devDir string, stored calls.Stored) map[string]dotenv.C
 
 // displaced returns the variables that cannot stay in a rewritten file as they are: hidden keys, the base URLs that must lead to
 // the front, and whatever refers to those. hidden has the bindings by path.
-func (d *Dotenv) displaced(hidden map[string]*hexrv1.Binding) map[string]bool {
+func (d *Dotenv) displaced(hidden map[string]*hexrv1.Binding, mode dev.ProxyMode) map[string]bool {
 	names := map[string]bool{}
 	for path, b := range hidden {
 		names[path] = true
+		if !mode.SetsBaseURLs() {
+			continue
+		}
 		service := serviceOf(path, b)
 		public := b.GetService() != "" && service.OwnBase(d.env.Get) == ""
 		for _, base := range service.Base.Variables {

@@ -76,9 +76,11 @@ func (p planner) neededSettings(hidden map[string]*hexrv1.Binding) map[string]bo
 			names = append(names, v.Name)
 		}
 	}
-	needed := p.displaced(hidden)
+	needed := p.displaced(hidden, p.Proxy)
 	for _, name := range names {
-		needed[name] = needed[name] || p.env.Get(name) != ""
+		// A gateway's URL may look like a secret, which an empty line would not delete.
+		replacesSecret := p.kept.Plain[name] != "" && visibility.Of(p.kept.All[name]) == visibility.Readable
+		needed[name] = needed[name] || p.env.Get(name) != "" || replacesSecret
 	}
 	return needed
 }
