@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -25,6 +26,23 @@ func CommentedOut(text []byte) (names []string) {
 		names, set[line[2]] = append(names, line[2]), set[line[2]] || line[1] == ""
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return set[name] })
+}
+
+// Commented returns the lines that Rewrite has commented out, for the variables that no file sets. Their values are not expanded.
+func (e *Env) Commented() (variables []Variable) {
+	for _, f := range e.sources {
+		for i, line := range strings.Split(string(f.text), "\n") {
+			rest, commented := strings.CutPrefix(strings.TrimSpace(line), commentedOut)
+			if !commented {
+				continue
+			}
+			s, _ := (&scanner{left: rest}).statement() // the first of several lines yields only the name
+			if _, set := e.Lookup(s.name); !set && !s.bare && environ.IsName(s.name) {
+				variables = append(variables, Variable{At: Position{f.file, i + 1}, Name: s.name, Value: s.unescaped()})
+			}
+		}
+	}
+	return variables
 }
 
 // Change says what becomes of every assignment to a name. The zero value keeps them.

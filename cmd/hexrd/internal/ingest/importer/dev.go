@@ -70,9 +70,15 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 	if err := p.ignoreQuarantined(ctx, recorder.DevDir); err != nil {
 		return nil, err
 	}
+	if err := cmp.Or(p.checkSuperseded(), p.checkCommented()); err != nil {
+		return nil, nothingImported(err)
+	}
 	plan, err := p.plan(ctx, agent, provisioner)
 	if err != nil {
 		return nil, err
+	}
+	if err := p.markSuperseded(plan); err != nil {
+		return nil, fmt.Errorf("%w. Nothing was imported", err)
 	}
 	plan.WarnOfRotated(p.Log, recorder.DevDir, p.prod.CallerFlags)
 	if p.prod.DryRun {
@@ -80,6 +86,7 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 	} else if err := recorder.write(ctx, agent, plan); err != nil {
 		return nil, plan.Incomplete(err)
 	}
+	p.unmarkImported(plan)
 	if err := p.deleteSettings(ctx, provisioner, plan); err != nil {
 		return nil, err
 	}
