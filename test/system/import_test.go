@@ -45,7 +45,7 @@ var importStories = map[string][]importStep{
 		{"", "agent list", `ACME_API_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
 		{"", "import", `--import .env --proxy -- true`}, // by now, a program may rely on the base URLs
 		{"", "import --proxy", `0 added, 1 replaced, 4 unchanged .* TAVILY_API_KEY https://api.tavily.com`},
-		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hexrd`},
+		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hidden`},
 		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},
 	},
 	"prefix": {
@@ -64,10 +64,10 @@ var importStories = map[string][]importStep{
 	"judged": {
 		{
 			"CODEX_API_KEY=" + longKey + "\nMODEL_DIR=hf_models/all-MiniLM-L6-v2\nHEXR_CA_FILE=ca.pem\nAUTH_SECRET=kept\n# Hexrd: --to https://a.example\nSUPABASE_KEY=" + longKey, "import --proxy",
-			`line 5: ignored.* skipped HEXR_CA_FILE.* program none .* CODEX_API_KEY hexrd hide .* SUPABASE_KEY hexrd hide .* plain settings MODEL_DIR exit 0`,
+			`line 5: ignored.* skipped HEXR_CA_FILE.* program none .* CODEX_API_KEY hexrd hide .* SUPABASE_KEY hexrd hide .* plain settings MODEL_DIR hexrd: now move .* exit 0`,
 		},
 		{"", "echo a-real-key | provisioner put CODEX_API_KEY --broker openai; import", `CODEX_API_KEY stays hidden, but does not look like a key for api.openai.com`},
-		{`AUTH_SECRET="[SENSITIVE]"`, "import; agent get AUTH_SECRET", `not a real value.* kept$`},
+		{`AUTH_SECRET="[SENSITIVE]"`, "import; agent get AUTH_SECRET", `empty or a sample AUTH_SECRET \(skipped.* kept$`},
 		{`{"NEW": "(sensitive value)"}`, "agent import --from json .env; echo [MASKED] | agent put NEW", `(masked key.*){2}`},
 		{
 			"ARK_API_KEY=ark-real-key\nBYTEPLUS_ARK_BASE_URL=https://ark.ap-southeast.bytepluses.com/ark\nDASHSCOPE_API_KEY=qwen-real-key",
@@ -140,7 +140,7 @@ var importStories = map[string][]importStep{
 	},
 	"sample": {
 		{importedKey + "PLAIN=kept", "echo PLAIN=changeme | import --import /dev/stdin; agent get PLAIN", `line 1: left out.* kept$`},
-		{"OPENAI_API_KEY=your_openai_api_key_here\nPLAIN=<value>\nNEW=changeme", "import", `never replaces.* 1 added, 0 replaced.* exit 0`},
+		{"OPENAI_API_KEY=your_openai_api_key_here\nPLAIN=<value>\nNEW=changeme", "import", `^hexrd: imported .* 1 added, 0 replaced.* empty or a sample NEW, OPENAI_API_KEY, PLAIN \(skipped OPENAI_API_KEY, PLAIN: .* exit 0`},
 		{"", "agent import .env && provisioner import .env && provisioner import .env --dry-run", `(OPENAI_API_KEY: skipped.* PLAIN: skipped.*){3}`},
 		{`{"OPENAI_API_KEY": "sk-xxxxxxxx", "PLAIN": {"a": "changeme"}}`, "provisioner import --from json .env --replace", `0 stored, 2 skipped`},
 		{"", "agent describe OPENAI_API_KEY; agent get PLAIN", `version 1, hidden.* kept$`},

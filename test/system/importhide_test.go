@@ -25,11 +25,11 @@ func TestImportHide(t *testing.T) {
 		{"hide " + file + " --agent dev/dry --dry-run; hexrd list $P --agent dev/dry -o json | wc -l", "dry run.*api.acme.io.*\n *0\n$"},
 		{"hide " + file + ` --agent dev/prod --proxy 2>&1 | grep '^  ' >prod
 			HEXR_ADDR= hexrd run --as dev/laptop --import f --proxy true 2>&1 | grep '^  ' | diff - prod; cat prod`,
-			"ACME_KEY.*GITHUB_TOKEN.*OPENAI_API_KEY.*readable.*SESSION_SECRET.*EMPTY, PORT"},
+			"ACME_KEY.*GITHUB_TOKEN.*OPENAI_API_KEY.*readable.*SESSION_SECRET.*settings +PORT.*sample +EMPTY"},
 		{"hide " + file + ` --agent dev/a 2>&1 | sed -n 's/^ *GITHUB_TOKEN *//p' >advice; . ./advice`, "GITHUB_TOKEN +https://api.github.com"},
 		{`hexrd run --identity a --env-names f sh -e whose.sh "$0"`, "w w\n$"},
 		{`hide 'OPENAI_API_KEY=\nSESSION_SECRET=' --agent dev/a; hexrd run --identity a --env-names f printenv SESSION_SECRET`,
-			"OPENAI_API_KEY is unchanged.*skipped SESSION_SECRET.*\n0123456789\n$"},
+			"skipped OPENAI_API_KEY, SESSION_SECRET.*\n0123456789\n$"},
 
 		{"! hide '" + key + gateway + "' --agent dev/a", "--allow-host llm.example.com. Nothing was imported"},
 		{"hide '" + gateway + "' --agent dev/g; hide '" + key + "' --agent dev/g", "add the stored OPENAI_BASE_URL to the file"},

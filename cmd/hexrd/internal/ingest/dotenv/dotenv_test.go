@@ -107,7 +107,6 @@ func TestWarnings(t *testing.T) {
 		`A="C:\new\canary"`:   "Windows path",
 		"A=\"canary\nB=2\"":   "closing quote",
 		"A=$(cat canary)":     "runs no commands",
-		"A=your-api-key":      "sample",
 		"A=1 # hexrd: --to x": "line above",
 		"# Hexrd: --to x":     "exactly",
 		"## hexr --to x":      "exactly",

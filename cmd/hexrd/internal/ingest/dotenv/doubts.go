@@ -48,8 +48,6 @@ func (s statement) mistake() string {
 		return "includes the next lines, which look like variables: check its closing quote"
 	case s.quote != `'` && strings.Contains(s.raw, "$("):
 		return "keeps $(...) as text: hexrd runs no commands"
-	case IsSample(s.raw):
-		return "looks like a template's sample or a masked key, not a real value"
 	}
 	return ""
 }

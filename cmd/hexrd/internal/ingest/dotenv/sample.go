@@ -3,6 +3,7 @@ package dotenv
 import (
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
@@ -28,4 +29,9 @@ var prose = lazyregexp.New(`^([A-Z][a-z ]+(\.\.\.|…)|Enter [a-z ]+|redacted|pl
 // IsSampleFor is IsSample for a value that replaces another. Text such as "Loading..." is a real value for a plain setting.
 func IsSampleFor(setting bool, value string) bool {
 	return IsSample(value) && (!setting || !prose.MatchString(value))
+}
+
+// IsUnfilled reports whether a variable is empty or holds a sample, as in a template.
+func (v Variable) IsUnfilled() bool {
+	return v.Value == "" || IsSampleFor(!visibility.HasSecretName(v.Name), v.Value)
 }

@@ -47,7 +47,8 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 	hidden := cmp.Or(before, p.kept.All[v.Name].GetBinding())
 	switch {
 	case hidden != nil && isNoKey(v.Value):
-		if !p.rewrites(v) || !targets.IsPlaceholder(v.Value) || commented != nil { // an edited comment needs the key
+		expected := p.rewrites(v) && targets.IsPlaceholder(v.Value) && commented == nil // an edited comment needs the key
+		if !expected && !e.unfilled {
 			p.say("%s is unchanged: the file has no key for it", v.Name)
 		}
 		e.binding, e.Value, e.Unchanged = hidden, nil, true

@@ -24,6 +24,7 @@ type Dev struct {
 	Dir        string        // empty: this is another cluster
 	Proxy      dev.ProxyMode // how the program runs
 	NewProject bool          // this import makes the project, so no program relies on its base URLs yet
+	Remembered string        // what a new project remembers, for the report
 	Dial       func(context.Context) (*client.Client, error)
 	Log        io.Writer
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,9 +13,10 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// report tells the user what the import changed, and ends with what the program can see.
+// report tells the user what the import changed, what the program can see, and what to do with the files.
 func (p planner) report(plan *Plan) {
 	var entries, inFile []*Entry
 	var added, replaced []string
@@ -24,7 +26,9 @@ func (p planner) report(plan *Plan) {
 			inFile = append(inFile, e)
 			continue
 		case e.Skipped != "":
-			p.say("skipped %s: %s", e.Path, e.Skipped)
+			if !e.unfilled {
+				p.say("skipped %s: %s", e.Path, e.Skipped)
+			}
 			continue
 		case e.Unchanged:
 		case p.kept.All[e.Path] == nil:
@@ -41,24 +45,64 @@ func (p planner) report(plan *Plan) {
 		p.sayMissingHosts(e)
 		entries = append(entries, e)
 	}
-	files := strings.Join(p.paths, " and ")
-	p.say("imported %s for %s: %d added, %d replaced, %d unchanged", files, p.owner(),
+	summary := fmt.Sprintf("imported %s for %s: %d added, %d replaced, %d unchanged", strings.Join(p.paths, " and "), p.owner(),
 		len(added), len(replaced), len(entries)-len(added)-len(replaced))
+	if p.Remembered != "" {
+		summary += "; remembering " + p.Remembered + " for this directory"
+	}
+	p.say("%s", summary)
 	if len(replaced) > 0 {
 		p.say("replaced %s", notice.ShortList(replaced))
 	}
 	p.sayCopies(entries)
 	p.sayOldUsers(plan)
-	files = strings.Join(slices.DeleteFunc(slices.Clone(p.paths), func(file string) bool { return slices.Contains(p.Rewritten, file) }), " and ")
 	if !p.inDev() {
 		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), environ.BrokerEnv)
-	} else if !p.Sandboxed && files != "" && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
-		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
-	if len(inFile) > 0 {
+	_, _ = io.WriteString(p.Log, table(slices.Concat(entries, inFile), unfilledText(plan)))
+	isLoaded := func(e *Entry) bool {
+		return e.group() == visibility.Readable && slices.Contains(p.Rewritten, e.At.File)
+	}
+	if p.Proxy == dev.ProxyOnly && slices.ContainsFunc(entries, isLoaded) {
+		p.say("readable secrets and plain settings stay in the file, so the program must load it")
+	} else if len(inFile) > 0 {
 		p.say("plain settings stay in the file, so the program must load it")
 	}
-	_, _ = io.WriteString(p.Log, table(slices.Concat(entries, inFile)))
+	p.sayLeftovers()
+}
+
+// sayLeftovers says what to do with the files that still hold their keys.
+func (p planner) sayLeftovers() {
+	files := slices.DeleteFunc(slices.Clone(p.paths), func(file string) bool {
+		return slices.Contains(p.Rewritten, file) || strings.HasPrefix(file, "/dev/") // a pipe leaves nothing behind
+	})
+	if !p.inDev() || p.Sandboxed || len(files) == 0 {
+		return
+	}
+	alternative := ", or import it again with --rewrite"
+	if slices.ContainsFunc(files, func(file string) bool { return !filepath.IsLocal(p.inProject(file)) }) {
+		alternative = ""
+	}
+	p.say("now move %s to a safe place%s: the program can read it here, and hexrd never shows a hidden key again", strings.Join(files, " and "), alternative)
+}
+
+// unfilledText names the variables that are empty or hold a sample, and those of them that keep another value.
+func unfilledText(plan *Plan) string {
+	var all, kept []string
+	for _, e := range plan.Entries {
+		if !e.unfilled {
+			continue
+		}
+		all = append(all, e.Path)
+		skipped, keepsKey := e.Skipped != "" && e.Skipped != staysInFile, e.binding != nil && e.Unchanged
+		if skipped || keepsKey {
+			kept = append(kept, e.Path)
+		}
+	}
+	if len(kept) == 0 {
+		return notice.ShortList(all)
+	}
+	return notice.ShortList(all) + " (skipped " + notice.ShortList(kept) + ": if a value is real, use `hexrd put`)"
 }
 
 // sayCopies warns of readable variables that contain a hidden key.
@@ -83,8 +127,9 @@ func (p planner) sayCopies(entries []*Entry) {
 	}
 }
 
-// table shows the variables in their three groups.
-func table(entries []*Entry) string {
+// table shows the variables in their three groups, and then the unfilled ones.
+func table(entries []*Entry, unfilled string) string {
+	entries = slices.DeleteFunc(entries, func(e *Entry) bool { return e.unfilled && e.binding == nil })
 	width := len(visibility.Hidden)
 	for _, e := range entries {
 		if e.group() != visibility.Setting {
@@ -109,6 +154,9 @@ func table(entries []*Entry) string {
 		}
 		return row(title, column) + strings.Join(rows, "")
 	}
+	if unfilled != "" {
+		unfilled = row("empty or a sample", unfilled)
+	}
 	return "\n" + group(visibility.Hidden, "sent only to", hidden) + group(visibility.Readable, "to hide it", readable) +
-		row(visibility.Setting+"s", cmp.Or(notice.ShortList(settings), "none")) + "\n"
+		row(visibility.Setting+"s", cmp.Or(notice.ShortList(settings), "none")) + unfilled + "\n"
 }

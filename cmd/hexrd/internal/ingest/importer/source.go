@@ -32,6 +32,7 @@ type Entry struct {
 	Stored     *hexrv1.PutResponse // the version that has the value, once there is one
 
 	object    bool    // Value is the JSON of the fields
+	unfilled  bool    // its line in a .env file is empty, or has a sample
 	undecoded rawJSON // an object that is too large unless it is split
 
 	rotated *hexrv1.SecretInfo // the version that it replaces, if a rotation wrote that
@@ -82,7 +83,7 @@ func isBinary(field any) bool {
 
 // FromVariable returns the entry for a line of a .env file.
 func FromVariable(v dotenv.Variable) Entry {
-	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At}
+	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At, unfilled: v.IsUnfilled()}
 }
 
 // locate adds the entry's origin to an error.
