@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -53,11 +55,14 @@ func With(code int, err error) error {
 	return err
 }
 
+// errorText matches all of an error but its layout. It may quote a file's name, which must not control the terminal.
+var errorText = lazyregexp.New(`[^\n\t]+`)
+
 // Report prints a command's error, if it has a message, and returns its exit code.
 func Report(stderr io.Writer, err error) int {
 	var code Silently
 	if err != nil && !errors.As(err, &code) {
-		_, _ = fmt.Fprintln(stderr, "hexrd:", err)
+		_, _ = fmt.Fprintln(stderr, "hexrd:", errorText().ReplaceAllStringFunc(err.Error(), hexrv1.Printable))
 	}
 	return Code(err)
 }

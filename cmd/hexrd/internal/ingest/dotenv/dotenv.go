@@ -12,6 +12,7 @@ import (
 	"maps"
 	"slices"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -38,7 +39,9 @@ type Position struct {
 	Line int
 }
 
-func (p Position) String() string { return fmt.Sprintf("%s: line %d", p.File, p.Line) }
+func (p Position) String() string {
+	return fmt.Sprintf("%s: line %d", hexrv1.Printable(p.File), p.Line)
+}
 
 // Variable is the last assignment to a name.
 type Variable struct {

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -36,7 +37,7 @@ type Dev struct {
 }
 
 func (d Dev) say(format string, args ...any) {
-	_, _ = fmt.Fprintf(d.Log, "hexrd: "+format+"\n", args...)
+	_, _ = fmt.Fprintln(d.Log, "hexrd:", hexrv1.Printable(fmt.Sprintf(format, args...)))
 }
 
 // Import stores the variables as the agent's secrets, hides the keys that it can, and reports the result.

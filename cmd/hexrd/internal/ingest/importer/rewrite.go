@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -61,6 +62,9 @@ func (d *Dotenv) rewriteFile(ctx context.Context, to Dev, file string, changes m
 		return err
 	}
 	saved, err := originals.Replace(ctx, to.Project, file, before, after)
+	if target, err := filepath.EvalSymlinks(file); err == nil { // the keys leave a link's target, which other programs may share
+		file = target
+	}
 	if saved != "" {
 		to.say("saved the original %s, which holds real keys. hexrd never shows a hidden key again, so copy them to a password manager, then run `rm %s`",
 			hexrv1.Printable(file), shell.Word(saved))
