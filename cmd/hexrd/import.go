@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 func newImportCommand() *cobra.Command {
@@ -120,15 +121,21 @@ func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry,
 	for _, warning := range env.Warnings {
 		cmd.PrintErrln("hexrd:", warning)
 	}
+	var unfilled []string
 	for _, v := range env.Variables() {
+		if v.IsUnfilled() {
+			unfilled = append(unfilled, v.Name)
+		}
 		switch {
 		case v.Value == "": // a template's blank line must not replace a key
-			cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", v.Name)
 			continue
 		case v.Flags != "":
 			cmd.PrintErrf("hexrd: %s: only `hexrd import --hide`, as a provisioner, reads the comment above %s\n", v.At, v.Name)
 		}
 		variables = append(variables, importer.FromVariable(v))
+	}
+	if len(unfilled) > 0 {
+		cmd.PrintErrln("hexrd: empty and skipped, or only a template's sample:", notice.ShortList(unfilled))
 	}
 	return variables, nil
 }

@@ -26,6 +26,9 @@ func (r *run) importFiles(ctx context.Context, imports *importer.Dotenv) error {
 		Dir: r.who.DevDir, Proxy: r.proxy, NewProject: r.isNewProject(), Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
 		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(),
 	}
+	if r.remembers && r.added != nil {
+		to.Remembered = r.added.Choices()
+	}
 	for _, file := range to.Rewritten {
 		if err := r.checkRewritable(file); err != nil {
 			return err

@@ -95,7 +95,10 @@ func (r *run) choose(ctx context.Context, flags client.Config, projects dev.Proj
 		if r.choice, err = r.chooseAgent(ctx, projects); err != nil {
 			return err
 		}
-		r.Caller.Say("running as agent %s, %s", r.ids, r.why)
+		firstImport, expected := r.remembers && len(projects) == 0, r.declared || r.why == caller.NamedAfterDirectory
+		if !firstImport || !expected { // the import's report names the agent
+			r.Caller.Say("running as agent %s, %s", r.ids, r.why)
+		}
 	}
 	r.chooseProxy(caller.AgentOf(r.ids))
 	if r.who, err = caller.InDev(ctx, r.place.Control, flags, withMain(r.ids)); err != nil {
@@ -138,7 +141,9 @@ func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	if r.hadSecrets && !claimed {
 		r.Caller.Say("this directory claims the existing agent %s and its secrets. Other directories now need --as %[1]s", p.Agent)
 	}
-	r.Caller.Say("remembering %s for this directory", p.Choices())
+	if r.added == nil { // the import reports a new project
+		r.Caller.Say("remembering %s for this directory", p.Choices())
+	}
 	projects := r.place.Projects
 	for _, other := range r.place.Projects { // a directory that only declared the agent must not get the imported keys
 		if other.Implicit && (other.Path() == p.Dir || other.Agent == p.Agent && !claimed) {

@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // importsToRewrite returns all imports with --rewrite, and without the flag those that were rewritten before.
@@ -55,12 +56,23 @@ func (r *run) checkRewritable(file string) error {
 		err = fmt.Errorf("%q is outside the project, where other programs may need its keys: copy it into the project", target)
 	}
 	if err == nil {
-		err = originals.CheckRoot(r.place.Dir, caller.Absolute(r.who.DevDir))
+		err = r.checkOriginals(file)
 	}
 	if err != nil {
 		return exit.Usagef("--rewrite: %w. Nothing was imported", err)
 	}
 	return nil
+}
+
+// checkOriginals fails if the project would contain the saved originals, as the home directory does.
+func (r *run) checkOriginals(file string) error {
+	devDir, path := caller.Absolute(r.who.DevDir), filepath.Join(r.place.Dir, r.target(file))
+	err := originals.CheckRoot(r.place.Dir, devDir)
+	if err != nil && originals.CheckRoot(filepath.Dir(path), devDir) == nil {
+		return fmt.Errorf("the copy of the original would be inside this directory. Run `cd %s`, repeat the command with `--import %s`, and start your program there",
+			shell.Word(filepath.Dir(path)), shell.Word(filepath.Base(path)))
+	}
+	return err
 }
 
 // rewrittenAfter returns a project's Rewritten after this run's import.

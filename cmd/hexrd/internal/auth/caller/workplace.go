@@ -33,19 +33,21 @@ func LoadWorkplace() (w Workplace, err error) {
 // Nearest returns the projects that apply in the working directory.
 func (w Workplace) Nearest() dev.Projects { return w.Projects.Nearest(w.Dir) }
 
+// NamedAfterDirectory is DefaultAgent's usual reason in a directory without a project.
+const NamedAfterDirectory = "named after this directory"
+
 // DefaultAgent returns the agent for a command that names none, and why. It is the first of projects, or else the
 // directory's own.
 func (w Workplace) DefaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
-	const named = "named after this directory"
 	agent = DirectoryAgent()
 	owner, claimed := w.Projects.Owner(agent)
 	if !claimed {
 		if len(projects) == 0 {
-			return agent, named, nil
+			return agent, NamedAfterDirectory, nil
 		}
 		// Earlier releases remembered no projects. A later import in a parent directory must not hide their secrets.
 		if inUse, err := w.HasSecrets(ctx, agent); inUse || err != nil {
-			return agent, named, err
+			return agent, NamedAfterDirectory, err
 		}
 	}
 	if len(projects) > 0 {

@@ -58,7 +58,8 @@ func (a *Access) compare(env Env, file string, variables []dotenv.Variable) {
 		a.Say("%s contains %s, which the agent %s doesn't have: import the file with "+command, file, notice.ShortList(missing), agent, agent)
 	}
 	if len(replaced) > 0 {
-		a.Say("the program gets hexrd's %s, not the value in %s, unless it loads %[2]s with override. Move the file away, or replace the stored value with "+importFor, notice.ShortList(replaced), file, agent)
+		a.Say("the program gets hexrd's %s, not the value in %s, unless it loads %[2]s with override. Move the file away, or replace the stored value with "+importFor+
+			". To keep the file with placeholders, add --rewrite", notice.ShortList(replaced), file, agent)
 	}
 }
 
