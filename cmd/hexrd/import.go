@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -121,21 +122,34 @@ func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry,
 	for _, warning := range env.Warnings {
 		cmd.PrintErrln("hexrd:", warning)
 	}
-	var unfilled []string
+	var empty, samples []string
 	for _, v := range env.Variables() {
-		if v.IsUnfilled() {
-			unfilled = append(unfilled, v.Name)
+		if v.Value != "" && v.IsUnfilled() {
+			samples = append(samples, v.Name)
 		}
 		switch {
 		case v.Value == "": // a template's blank line must not replace a key
+			empty = append(empty, v.Name)
 			continue
 		case v.Flags != "":
 			cmd.PrintErrf("hexrd: %s: only `hexrd import --hide`, as a provisioner, reads the comment above %s\n", v.At, v.Name)
 		}
 		variables = append(variables, importer.FromVariable(v))
 	}
-	if len(unfilled) > 0 {
-		cmd.PrintErrln("hexrd: empty and skipped, or only a template's sample:", notice.ShortList(unfilled))
-	}
+	sayUnfilled(cmd, empty, samples)
 	return variables, nil
+}
+
+// sayUnfilled names the variables without a real value in one line.
+func sayUnfilled(cmd *cobra.Command, empty, samples []string) {
+	var parts []string
+	if len(empty) > 0 {
+		parts = append(parts, "skipped "+notice.ShortList(empty)+", which the file leaves empty")
+	}
+	if len(samples) > 0 {
+		parts = append(parts, "the file seems to have a template's sample or a masked key for "+notice.ShortList(samples))
+	}
+	if len(parts) > 0 {
+		cmd.PrintErrln("hexrd:", strings.Join(parts, "; "))
+	}
 }

@@ -17,7 +17,7 @@ func TestImportReport(t *testing.T) {
 		{"first", `write "OPENAI_API_KEY=$key\nANTHROPIC_API_KEY=a$key\nTAVILY_API_KEY=t$key\nGITHUB_TOKEN=g$key\nA_KEY=your_key_here\nB_KEY=changeme\nC="; hexrd run --import .env --proxy=only true`,
 			"^hexrd: starting a cluster[^\n]*\nhexrd: imported[^\n]*remembering dev/first and --proxy=only[^\n]*\n\n  hidden.*readable +none\n.*sample +A_KEY, B_KEY, C\n\n[^\n]*--rewrite"},
 		{"first", "hexrd run true", "Move the file away.*--rewrite"},
-		{"first", `hexrd dev exec dev/plain "$0" import .env`, "^[^\n]*sample: A_KEY, B_KEY, C\n"},
+		{"first", `hexrd dev exec dev/plain "$0" import .env`, "^hexrd: skipped C, [^\n]*sample[^\n]* A_KEY, B_KEY\n"},
 		{".", "mkdir '.my claw'; echo OPENAI_API_KEY=$key >'.my claw/.env'; hexrd run --import .my*/.env --rewrite true 2>said || " +
 			"eval \"$(grep repeat said | cut -d'`' -f2); hexrd run $(grep repeat said | cut -d'`' -f4) --rewrite true\"; cat .env", rewrittenKey},
 		{"odd", oddName + `printf "TAVILY_API_KEY=$key\nbare\n" >"$f"; hexrd run --import "$f" true 2>said; cat said; ` +

@@ -12,7 +12,7 @@ func TestRewrittenFileKeepsItsEnvironment(t *testing.T) {
 	const (
 		files   = `write "# hexrd: --to https://a.test --header 'X-Key: {}'\nA_KEY=$key"; sed s/$key/live$key/ .env >.env.production; `
 		refused = "line 2: A_KEY is a placeholder, but .env.production has replaced its key.*Nothing was imported\n$"
-		follow  = "eval \"$(grep environments said | cut -d'`' -f2 | sed 's,COMMAND,~/call a.test,')\"; "
+		follow  = "eval \"$(grep environments said | cut -d'`' -f2 | sed 's,NAME,live,; s,COMMAND,~/call a.test,')\"; "
 	)
 	runRewriteSteps(t, []projectStep{
 		{"shop", files + "cp .env same; rewrite --proxy=only; hexrd run --import same true 2>said; rm same; rewrite; ! grep warning said", "1 unchanged"},

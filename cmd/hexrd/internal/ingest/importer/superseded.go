@@ -115,6 +115,7 @@ func (p planner) unmarkImported(plan *Plan) {
 
 // environmentsAdvice says how to keep the keys of other apart from this agent's.
 func (p planner) environmentsAdvice(other string) string {
-	return fmt.Sprintf("For two environments, paste each file's keys back from %s, and give one file its own agent: `hexrd run --as %s-2 --import %s %s -- COMMAND`",
-		shell.Word(originals.Root()), p.agent(), shell.Word(other), p.advisedProxy().Flag())
+	return fmt.Sprintf("For two environments, paste each file's keys back from %s, and import each for its own agent. This makes a new one: "+
+		"`hexrd run --as %s/NAME --import %s %s -- COMMAND`",
+		shell.Word(originals.Root()), p.kept.Agent.Tenant, shell.Word(other), p.advisedProxy().Flag())
 }
