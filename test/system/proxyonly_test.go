@@ -34,6 +34,7 @@ func TestProxyOnly(t *testing.T) {
 		{"java", "hexrd run $0 run --only OPENAI_API_KEY" + mode, "\n/bases\n$"},
 		{"new", "write OPENAI_API_KEY=$key; hexrd run true; hexrd run --import .env true", "FILE --proxy=only.*you need --proxy=only if"},
 		{"new", "hexrd run --import .env true", "you need --proxy if"},
+		{"worker", "import OPENAI_API_KEY=$key --proxy=false", "you need --proxy if"},
 		{"gateway", `import "` + gateway + `" --allow-host a.test --proxy=only; hexrd run sh -c 'echo $OPENAI_BASE_URL; curl -sS -H "X-Key: $OPENAI_API_KEY" $OPENAI_BASE_URL'`,
 			"\nhttps://a.test/v1/\naccepted by a.test\n$"},
 	})

@@ -35,8 +35,8 @@ func (r *run) followOuterRun(ctx context.Context) error {
 	return nil
 }
 
-// isNewProject reports whether this run makes a project, on whose base URLs no program can rely yet.
-func (r *run) isNewProject() bool { return r.added != nil && !r.hadSecrets }
+// isNewProject reports whether this run makes a project and leaves its mode open. Other projects may rely on base URLs.
+func (r *run) isNewProject() bool { return r.added != nil && !r.hadSecrets && r.Proxy == nil }
 
 // advisedProxy returns the mode to recommend for calls that need the proxy.
 func (r *run) advisedProxy() dev.ProxyMode {
