@@ -43,7 +43,7 @@ func newRootCommand(args ...string) *cobra.Command {
 		Short: "A Raft-replicated, SPIFFE-scoped secret store for AI agents",
 		Long: `To start, run your program with the keys of its .env file:
 
-  hexrd run --import .env --proxy=only -- python agent.py   # once: starts a local cluster and imports
+  hexrd run --import .env --proxy=only -- python agent.py   # once: starts a cluster and imports
   hexrd run -- python agent.py                              # from then on, without the file
 
 hexrd stores secrets for agents: replicated, encrypted, and with an audit row for
