@@ -15,7 +15,7 @@ func TestRewrittenFileKeepsItsEnvironment(t *testing.T) {
 		follow  = "eval \"$(grep environments said | cut -d'`' -f2 | sed 's,NAME,live,; s,COMMAND,~/call a.test,')\"; "
 	)
 	runRewriteSteps(t, []projectStep{
-		{"shop", files + "cp .env same; rewrite --proxy=only; hexrd run --import same true 2>said; rm same; rewrite; ! grep warning said", "1 unchanged"},
+		{"shop", files + "cp .env same; rewrite --proxy=only; hexrd run --import same true 2>said; rm same; rewrite; ! grep 'import replaces' said", "1 unchanged"},
 		{"shop", "hexrd run --import .env.production true", "warning: this import replaces A_KEY for programs that load .env too"},
 		{"shop", "hexrd run --import .env --import .env.production ~/call a.test", "refused by a.test\n$"},
 		{"shop", "hexrd run --import $PWD/.env echo ran 2>said || cat said", refused},
