@@ -52,6 +52,7 @@ type FrontConfig struct {
 	Unreplaced func(path, host string)
 	// Failed, if set, gets a printable line for each distinct failure of an HTTP request, since libraries swallow such errors. A line
 	// has the host and a remedy, and nothing else from the request. Their number is bounded, and calls may be concurrent.
+	// It also gets one for each bound host that receives a credential other than a placeholder.
 	Failed func(line string)
 }
 
@@ -66,7 +67,8 @@ type Front struct {
 	running atomic.Int64      // requests
 	roles   map[string]*Front // by tag
 
-	failures *failures
+	failures   *failures
+	challenges challenges
 }
 
 // NewFront makes a front. Serve runs it.
@@ -74,6 +76,7 @@ func NewFront(c FrontConfig) *Front {
 	f := &Front{cfg: c, id: rand.Text(), bodies: &replay.Budget{}}
 	f.broker = &http.Transport{DialContext: f.dial, MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true}
 	f.token.fetch = f.fetchToken
+	f.challenges.pending = map[string]*challenge{}
 	if c.Failed != nil {
 		f.failures = &failures{report: c.Failed, reported: map[string][]string{}}
 		if c.Tunnels != nil {
@@ -102,6 +105,7 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	if f.cfg.Postgres != nil {
 		tasks.Go(func() { (&postgresFront{front: f}).serve(ctx, f.cfg.Postgres) })
 	}
+	defer f.challenges.flush()
 	defer tasks.Wait()
 	defer cancel()
 	defer f.broker.CloseIdleConnections()

@@ -19,7 +19,6 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/duplex"
-	"github.com/hexrdev/hexrd/internal/tap"
 )
 
 // Tunnels lets programs that know no base URL use the front as their HTTPS proxy.
@@ -121,17 +120,17 @@ var (
 // tunnel answers CONNECT HOST:PORT.
 func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	t, to := f.cfg.Tunnels, strings.ToLower(r.RequestURI)
-	switch hasKey := f.isKey(proxyPassword(r)); {
+	hasKey := f.isKey(proxyPassword(r))
+	if hasKey {
+		f.challenges.answered(to)
+	}
+	switch {
 	case t == nil:
 		writeError(w, errNoTunnels)
 	case !hasKey && t.servesUnread(r, to):
 		t.serveUnread(w, r, to)
 	case !hasKey && (t.hosts[to] || t.denies(to) || !slices.Contains(t.Keyless, to)):
-		if t.mode == modeObserve {
-			t.observer.Connect(to)(tap.ErrChallenged)
-		}
-		w.Header().Set("Proxy-Authenticate", `Basic realm="hexrd run"`)
-		w.WriteHeader(http.StatusProxyAuthRequired)
+		f.challenge(w, r, to)
 	case t.mode == modeObserve:
 		closed := t.observer.Connect(to)
 		err := f.observeTunnel(r.Context(), w, to)
@@ -258,6 +257,10 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) bool
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
 					keepForwarded(p)
+				},
+				ModifyResponse: func(*http.Response) error {
+					f.cfg.Tunnels.noteUnaudited(r, to)
+					return nil
 				},
 				Transport:    f.reporting(f.cfg.Tunnels.transport(), host),
 				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { f.cfg.Tunnels.fail(r.Context(), w, to, err) },

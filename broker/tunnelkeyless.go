@@ -16,9 +16,11 @@ import (
 // servesUnread reports whether Tunnels.SameUser applies to a CONNECT. Some clients send the password only after a 407. Where the
 // front reads requests, it therefore still challenges all clients but browsers.
 func (t *Tunnels) servesUnread(r *http.Request, to string) bool {
-	reads, browser := t.hosts[to] || t.mode == modeObserve, strings.HasPrefix(r.UserAgent(), "Mozilla/")
+	reads, browser := t.hosts[to] || t.mode == modeObserve, isBrowser(r)
 	return t.SameUser && r.Header.Get("Proxy-Authorization") == "" && (browser || !reads) && fromUser(r, os.Geteuid())
 }
+
+func isBrowser(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "Mozilla/") }
 
 // serveUnread answers a CONNECT without decrypting the tunnel, so no request in it can get a key.
 func (t *Tunnels) serveUnread(w http.ResponseWriter, r *http.Request, to string) {
