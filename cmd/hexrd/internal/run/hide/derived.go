@@ -25,20 +25,30 @@ func (c *call) noteDerived(fields []field, all []*key) {
 	}
 	public := keyprefix.Public(c.key.needle, c.target)
 	for _, f := range fields {
-		text := f.text
-		for _, k := range all { // two keys of one account may have a part in common
-			if whole := cmp.Or(k.needle, k.value); text == whole || len(whole) >= minPart {
-				text = strings.ReplaceAll(text, whole, "")
-			}
-		}
-		switch {
+		switch text := withoutKeys(f.text, all); { // two keys of one account may have a part in common
 		case text == "", strings.Contains(unescape(text), c.key.needle), c.basicToken() != "" && f.header() == "Authorization":
 		case c.key.hasPartIn(text, public) || string(c.brokered.Mask([]byte(text))) != text:
 			c.block("also gets a part or an encoding of it in " + strings.Replace(f.what, "longer ", "", 1))
-		case f.kind != hexrv1.Place_BASIC && signatureName.MatchString(f.name):
-			c.block("also gets the signature " + f.name + ", which may depend on the key")
 		}
 	}
+}
+
+// noteSignature needs no key in the request, since a client may send its key with some calls and sign others with it.
+func (o *observer) noteSignature(service string, fields []field) {
+	for _, f := range fields {
+		if f.kind != hexrv1.Place_BASIC && signatureName.MatchString(f.name) && withoutKeys(f.text, o.all) != "" {
+			o.signatures[service] = f.name
+		}
+	}
+}
+
+func withoutKeys(text string, keys []*key) string {
+	for _, k := range keys {
+		if whole := cmp.Or(k.needle, k.value); text == whole || len(whole) >= minPart {
+			text = strings.ReplaceAll(text, whole, "")
+		}
+	}
+	return text
 }
 
 // partsOf returns the pieces of keys such as ID.SECRET, as keys to search a body for. It leaves out those in other variables.

@@ -32,6 +32,7 @@ type observer struct {
 	unread     map[string]error         // by service
 	challenged map[string]bool          // services whose latest client sent no proxy password
 	unscanned  map[string]bool          // services that got a body which could not be searched
+	signatures map[string]string        // the name of a header or parameter that had one, by service
 }
 
 // use is how one key went to one service.
@@ -55,7 +56,7 @@ func newObserver(keys []*key) *observer {
 		all:  keys,
 		keys: slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.needle == "" }),
 		uses: map[*key]map[string]*use{}, together: map[[2]*key]bool{}, unread: map[string]error{},
-		challenged: map[string]bool{}, unscanned: map[string]bool{},
+		challenged: map[string]bool{}, unscanned: map[string]bool{}, signatures: map[string]string{},
 	}
 }
 
@@ -133,6 +134,7 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 func (o *observer) noteHead(r tap.Request) (calls []*call) {
 	o.noteCookies(r)
 	fields := fieldsOf(r)
+	o.noteSignature(r.Service, fields)
 	present := slices.DeleteFunc(slices.Clone(o.keys), func(k *key) bool { return !slices.ContainsFunc(fields, k.isInField) })
 	for _, k := range present {
 		u, places := o.use(k, r.Service), o.notePlaces(k, r.Service, fields)

@@ -43,6 +43,9 @@ func (o *observer) propose(k *key) *proposal {
 		if o.unread[service] != nil && len(u.places) > 0 {
 			u.obstacle = "also has a client that the broker can't serve"
 		}
+		if name := o.signatures[service]; name != "" && len(u.places) > 0 && !k.hidden() {
+			u.block("also gets the signature " + name + ", which may depend on the key")
+		}
 		if k.hidden() {
 			p.addUnbound(service, u)
 			p.noteMisplaced(service, u)

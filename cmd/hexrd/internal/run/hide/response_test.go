@@ -80,6 +80,10 @@ func TestCallsThatTheBrokerWouldChange(t *testing.T) {
 		"part in a body":    {method: "POST", requests: plain + "\n\nid=" + value[8:], says: "a part of it in a request body"},
 		"encoded copy":      {requests: plain + "\nX-Id: " + encoded, says: "an encoding"},
 		"signature":         {requests: "a.test" + list + "&signature=0a1b", says: "may depend on the key"},
+		"later signature":   {requests: plain + then + "a.test/orders?sig=0a1b", says: "the signature sig, which may depend"},
+		"earlier signature": {requests: "a.test/orders\nX-Signature: 0a1b" + then + plain, says: "the signature X-Signature"},
+		"signed elsewhere":  {requests: plain + then + "b.test/file?sig=0a1b", flags: toA},
+		"key as signature":  {requests: "a.test/\nX-Sig: " + value, flags: toA + " --header 'X-Sig: {}'"},
 		"public prefix":     {value: "acme_live_" + value, requests: "a.test/acme\nX-Mode: live\nAuthorization: Bearer acme_live_" + value, flags: toA},
 	} {
 		t.Run(name, func(t *testing.T) {
