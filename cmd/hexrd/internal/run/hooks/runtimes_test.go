@@ -73,6 +73,7 @@ func TestNode(t *testing.T) {
 		{"the user's --require", "PROBE plain", preload("console.log('ran')"), "ran front"},
 		{"a script with --permission", "PROBE permission", nil, "service"},
 		{"a script with --permission and --import", "PROBE permission", func(s *stage) { s.env[nodeEnv] = "--require os" }, "service"},
+		{"two --require flags were joined", "PROBE joined_first joined_last", func(s *stage) { s.write(".pnp.cjs", "console.log('ran')") }, "front front"},
 		{"no extra CAs", "PROBE default_cas", nil, "front"},
 		{"a script's extra CAs", "PROBE default_cas", ownCAs, "front"},
 		{"a script's extra CAs after the run", "PROBE default_cas", func(s *stage) { ownCAs(s); s.stopFront() }, oneWarning + "service"},

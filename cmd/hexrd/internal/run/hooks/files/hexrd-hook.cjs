@@ -195,8 +195,24 @@ function restoreLookup(client) {
   }
 }
 
-/** Keeps this file from child processes, such as npm's scripts, that would exit because they may not read it. hooks.go has the same flags. */
-function spareRestrictedChildren() {
+/**
+ * Gives this file its own flag again. Next.js 15 joins the paths of two --require flags, such as ours and that of Yarn's Plug'n'Play.
+ * --import would avoid that, but Node 16 lacks it, and with it Node finds no main script in Yarn's archives without Yarn's ESM loader.
+ * @param {string} nodeOptions
+ */
+function splitJoinedRequire(nodeOptions) {
+  const hook = `${process.env.HEXR_HOOKS_DIR}/hexrd-hook.cjs`;
+  return nodeOptions.replace(/--require="[^"]*"/, (joined) => {
+    const other = joined.replace(` ${hook}"`, '"').replace(`"${hook} `, '"');
+    return other === joined ? joined : `--require "${hook}" ${other}`; // in another order or spelling, Next.js would next drop one
+  });
+}
+
+/**
+ * Corrects the NODE_OPTIONS with which child processes, such as npm's scripts, would exit. A restricted one may not read this file.
+ * hooks.go has the same flags.
+ */
+function patchSpawn() {
   const restricted = /(^|[\s="'])--(permission|experimental-permission|experimental-policy)($|[\s="'])/;
   const thisHook = /--(require|import)[ =]("[^"]*\/hexrd-hook\.cjs"|\S*\/hexrd-hook\.cjs) ?/;
   const { prototype } = /** @type {any} */ (require('child_process').ChildProcess);
@@ -204,6 +220,7 @@ function spareRestrictedChildren() {
   prototype.spawn = function (/** @type {{args?: string[], envPairs?: string[]}} */ options) {
     const { args = [], envPairs = [] } = options || {};
     const at = envPairs.findIndex((pair) => pair.startsWith('NODE_OPTIONS='));
+    if (at >= 0) envPairs[at] = splitJoinedRequire(envPairs[at]);
     if (at >= 0 && restricted.test(`${envPairs[at]} ${args.join(' ')}`)) envPairs[at] = envPairs[at].replace(thisHook, '');
     return spawn.call(this, options);
   };
@@ -216,7 +233,7 @@ if (ca) {
       restoreLookup(require('https'));
     }
     patchTLS();
-    spareRestrictedChildren();
+    patchSpawn();
     require('module').syncBuiltinESMExports();
   } catch (error) {
     warn(`the Node hook failed (${/** @type {Error} */ (error).name}), so clients that ignore HTTPS_PROXY may send placeholders`);

@@ -28,6 +28,14 @@ async function request(options, send = get) {
   return response.statusCode;
 }
 
+// Starts a child with two preloaded files in one flag, as Next.js 15 does under Yarn's Plug'n'Play.
+async function joined(...files) {
+  const env = { ...process.env, NODE_OPTIONS: `--require=${JSON.stringify(files.join(' '))} --no-warnings` };
+  const { stdout } = await promisify(exec)(`"${process.execPath}" "$PROBE" plain`, { env });
+  return { 'ran\nfront\n': 401 }[stdout];
+}
+
+const hook = `${process.env.HEXR_HOOKS_DIR}/hexrd-hook.cjs`;
 const plain = (options) => raw(connect({ ...defaults, ...options }));
 const ways = {
   plain,
@@ -40,6 +48,8 @@ const ways = {
   only_http2: () => plain({ ALPNProtocols: ['h2'] }),
   default_cas: () => plain({ ca: undefined }),
   permission: async () => (await promisify(exec)(`"${process.execPath}" ${permission} --no-warnings -p 200`)).stdout.trim(), // as npm runs a script
+  joined_first: () => joined(hook, './.pnp.cjs'),
+  joined_last: () => joined('./.pnp.cjs', hook),
   untrusted: () => plain({ ca: [] }),
   guard_allows: () => request({ lookup: allow }),
   guard_bound: () => request({ lookup: refuse }),
