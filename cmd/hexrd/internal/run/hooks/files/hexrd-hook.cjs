@@ -95,7 +95,7 @@ function connectInTunnel(service, options, startTLS) {
   const transport = new Duplex({
     read: () => tcp.resume(),
     write: (data, _, done) => tcp.write(data, done),
-    final: (done) => tcp.end(done),
+    final: (done) => (tcp.writableEnded ? done() : tcp.end(done)), // it ends by itself when the peer closes
   });
   transport.cork();
 
