@@ -11,6 +11,8 @@ type FrontStatus struct {
 	Vars  map[string]string `json:"vars,omitempty"`  // of a front for containers
 	Notes string            `json:"notes,omitempty"` // lines for the user, since the last status
 	Route string            `json:"route"`           // a digest of the proxy and CAs that it uses
+	Bound []string          `json:"bound,omitempty"` // HOST:PORT of its keys' HTTPS services
+	Proxy ProxyMode         `json:"proxy,omitempty"` // off only if 0.4.0 serves it
 	// Failure says why the front does not serve.
 	Failure string `json:"failure,omitempty"`
 }

@@ -61,6 +61,12 @@ def write_services(sh: Shell, file: str, **services: dict[str, object]) -> None:
     (sh.directory / file).write_text(json.dumps({"services": complete}))
 
 
+def environments(sh: Shell) -> dict[str, dict[str, str]]:
+    return {
+        name: s.get("environment") for name, s in json.loads(sh("docker compose config --format json"))["services"].items()
+    }
+
+
 def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services: Services) -> None:
     services.requests = with_dotenv = set()
     original = sh("docker compose up -d && cat compose.yaml")
@@ -97,6 +103,86 @@ def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services
 
     sh("hexrd project env --containers --rotate && docker compose up -d")
     assert ask(sh) == ANSWER
+
+
+def test_proxy_only_changes_no_url(sh: Shell) -> None:
+    gateway = "https://gateway.example.com/anthropic"
+    sh(f"echo 'ANTHROPIC_API_KEY=Zq7RealGateway4Xw9Lm2Vb8Tn\nANTHROPIC_BASE_URL={gateway}' >> .env")
+    sh("echo AUTH_SECRET=Zq7Readable4Xw9Lm2Vb8Tn >> .env")
+    sh(IMPORT.replace("--proxy", "--proxy=only --allow-host gateway.example.com"))
+    assert "warning" not in sh("hexrd project compose agent notes 2>&1 && docker compose up -d")
+    assert ask(sh) == ANSWER
+
+    on_host = dict(line.split("=", 1) for line in sh('set -a; . "$(hexrd project env)"; env').splitlines())
+    for env in (on_host, variables(sh), *environments(sh).values()):
+        assert "hexr~" in env["ANTHROPIC_API_KEY"] and env["ANTHROPIC_BASE_URL"] == gateway
+        assert not {"OPENAI_BASE_URL", "OPENAI_API_BASE", "ANTHROPIC_API_URL"} & set(env)
+    assert "AUTH_SECRET" not in on_host, "it would win over the program's .env.test"
+    assert "OPENAI_BASE_URL" in sh("cat $(hexrd run --import .env --proxy -- true && hexrd project env)")
+
+
+def test_a_later_env_file_wins(sh: Shell) -> None:
+    ollama, database = "http://ollama:11434/v1", "postgres://ann:hunter2@db/test"
+    lines = f"DATABASE_URL={database} OPENAI_BASE_URL={ollama} SERPER_API_KEY= HTTPS_PROXY=http://own SSL_CERT_FILE=/own"
+    sh(f"printf '%s\\n' {lines} > .env.test && echo OPENAI_API_KEY=own > .env.key")
+    write_services(
+        sh,
+        "compose.yaml",
+        later={"env_file": [".env", ".env.${STAGE:-test}", {"path": ".env.missing", "required": False}]},
+        earlier={"env_file": [".env.test", ".env"]},
+        alone={"env_file": ".env.test"},
+        inline={"environment": {"OPENAI_API_BASE": ollama}},
+        key={"env_file": [".env", ".env.key"]},
+    )
+    said = sh(f"{IMPORT} && hexrd project compose later earlier alone inline key 2>&1")
+    assert '"later" keeps its own DATABASE_URL, OPENAI_BASE_URL,' in said and '"earlier"' not in said
+    assert '"alone" gets hexrd\'s DATABASE_URL, OPENAI_BASE_URL instead' in said
+    assert "hunter2" not in said + sh("cat compose.override.yaml")
+
+    sh("hexrd project env --containers --rotate")  # each service's files must follow
+    front, got = variables(sh), environments(sh)
+    read = python("*map(os.getenv, ['DATABASE_URL', 'OPENAI_BASE_URL', 'OPENAI_API_BASE'])")
+    assert sh(f"docker compose run later {read}") == f"{database} {ollama} None\n"
+    assert all(got["later"][name] == front[name] for name in ("SERPER_API_KEY", "HTTPS_PROXY", "SSL_CERT_FILE"))
+    assert got["earlier"]["DATABASE_URL"] == front["DATABASE_URL"]
+    assert got["inline"]["OPENAI_API_BASE"] == ollama and "OPENAI_BASE_URL" not in got["inline"]
+    assert got["key"]["OPENAI_API_KEY"] == "own" and "OPENAI_BASE_URL" not in got["key"]
+
+
+def test_no_proxy_exempts_no_keys_host(sh: Shell) -> None:
+    """The name dev is to google.serper.dev what app is to linear.app."""
+    write_services(
+        sh,
+        "compose.yaml",
+        dev={"command": "python3 -m http.server 8001", "expose": [8001], "stop_signal": "SIGKILL"},
+        agent={
+            "environment": {"HEXR_HOOKS": "off", "http_proxy": "http://127.0.0.1:1"},
+            "extra_hosts": ["printer.test:11.0.0.1", "google.serper.dev:11.0.0.1", "api.stripe.com:11.0.0.1"],
+        },
+    )
+    assert 'NO_PROXY lacks "dev"' in sh(f"{IMPORT} && hexrd project compose 2>&1 && docker compose up -d dev")
+    run = "docker compose run agent "
+    assert "fact-serper" in sh(run + python(SERPER))
+    sh.wait_for(run + python("requests.get('http://dev:8001').raise_for_status()"))
+    printer = "requests.get('https://printer.test', headers={'Host': 'news.example.com'}, verify=False).text"
+    assert "fact-page" in sh(run + python(printer))
+
+    sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} >> .env && {IMPORT} && hexrd project env --containers")
+    assert "fact-stripe" in sh(run + python(STRIPE))
+
+
+def test_a_dropped_password_and_a_kept_key_are_reported(sh: Shell) -> None:
+    write_services(sh, "compose.yaml", agent={})
+    sh(f"{IMPORT} && hexrd project compose")
+    assert "fact-serper" in sh(f"docker compose run -e SERPER_API_KEY={KEYS['SERPER_API_KEY']} agent {python(SERPER)}")
+    assert "google.serper.dev got a credential that is not a placeholder" in sh("hexrd project compose 2>&1")
+
+    get = python("requests.get('https://11.0.0.1', headers={'Host': 'news.example.com'}, verify=False).text")
+    without_password = f"docker compose run -e https_proxy=http://{variables(sh)['HTTPS_PROXY'].split('@')[1]} agent {get}"
+    assert "407" in sh(without_password, code=1)
+    sh.wait_for("hexrd project compose 2>&1 | grep '11.0.0.1 failed (407).*no_proxy'")
+    write_services(sh, "compose.yaml", agent={"environment": {"no_proxy": "11.0.0.1"}})
+    assert "fact-page" in sh(f"hexrd project compose && {without_password}")
 
 
 def test_the_bridge_is_not_trusted(sh: Shell) -> None:

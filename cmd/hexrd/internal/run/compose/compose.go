@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -14,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // Options are what a command line says.
@@ -54,7 +56,7 @@ func Write(ctx context.Context, o Options) (r Result, _ error) {
 	if err != nil {
 		return r, err
 	}
-	out := override{Log: &notice.Log{Writer: o.Caller.Log}, project: p, front: front, services: map[string]addition{}}
+	out := override{Log: &notice.Log{Writer: o.Caller.Log}, project: p, declared: loadDeclared(ctx, fileFlags(files.users)), front: front, services: map[string]addition{}}
 	for _, name := range chosen {
 		if err := out.add(ctx, name); err != nil {
 			return r, err
@@ -88,10 +90,18 @@ func (p project) choose(names, before []string) ([]string, error) {
 		return !slices.Contains(names, name) && (len(names) > 0 || !slices.Contains(before, name) && !hasPlaceholder(p.Services[name].Environment))
 	})
 	if len(chosen) == 0 {
-		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env --proxy --rewrite -- true` first. " +
-			"If an image copies or mounts .env, or needs only a database, name its service: `hexrd project compose SERVICE`")
+		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env %s --rewrite -- true` first. "+
+			"If an image copies or mounts .env, or needs only a database, name its service: `hexrd project compose SERVICE`", proxyFlag())
 	}
 	return chosen, nil
+}
+
+// proxyFlag returns the flag for a new project, or the one that keeps an existing project's base URLs as they are.
+func proxyFlag() string {
+	if w, err := caller.LoadWorkplace(); err == nil && len(w.Nearest()) > 0 && !w.Nearest()[0].Implicit {
+		return w.Nearest()[0].ProxyMode().WithProxy().Flag()
+	}
+	return dev.ProxyOnly.Flag()
 }
 
 func hasPlaceholder(vars map[string]string) bool {
@@ -111,12 +121,14 @@ func (o override) verify(merged project, files files, chosen []string) error {
 		}
 		var own []string
 		for _, variable := range slices.Sorted(maps.Keys(o.front.Vars)) {
-			if _, added := o.services[name].Environment[variable]; !added && variable != hooks.Env && env[variable] != o.front.Vars[variable] {
+			_, added := o.services[name].Environment[variable]
+			adapted := added || variable == hooks.Env || strings.EqualFold(variable, "NO_PROXY")
+			if !adapted && env[variable] != "" && env[variable] != o.front.Vars[variable] {
 				own = append(own, variable)
 			}
 		}
 		if len(own) > 0 {
-			o.Say("warning: service %q keeps its own %s, from `environment` or your shell, instead of hexrd's", name, notice.ShortList(own))
+			o.Say("warning: service %q keeps its own %s, from `environment`, a later env_file or your shell, instead of hexrd's", name, notice.ShortList(own))
 		}
 	}
 	return nil

@@ -94,15 +94,38 @@ type service struct {
 	NetworkMode                string            `json:"network_mode"`
 	ExtraHosts                 json.RawMessage   `json:"extra_hosts"` // a list or a map, depending on Compose's version
 	Environment                map[string]string // includes env_file
+	EnvFile                    []envFile         `json:"env_file"` // only from loadDeclared
+	Ports                      []struct{ Target int }
+	Expose                     []string
 	Healthcheck                struct{ Test []string }
 	Links, Entrypoint, Command []string
 	Networks                   map[string]struct{ Aliases []string }
 	Build                      struct{ Args map[string]string }
 }
 
+type envFile struct{ Path string }
+
+// UnmarshalJSON also accepts the bare path that some versions of Compose print.
+func (f *envFile) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(text, &f.Path) == nil {
+		return nil
+	}
+	return json.Unmarshal(text, (*struct{ Path string })(f))
+}
+
 // load returns the services of all profiles.
-func load(ctx context.Context, flags []string, defaults ...string) (p project, _ error) {
-	out, err := dockerWith(ctx, defaults, slices.Concat([]string{"compose"}, flags, []string{"--profile", "*", "config", "--format", "json"}))
+func load(ctx context.Context, flags []string, defaults ...string) (project, error) {
+	return config(ctx, flags, defaults)
+}
+
+// loadDeclared keeps the services' env files apart from their `environment`. It returns no services if Compose is too old for that.
+func loadDeclared(ctx context.Context, flags []string) project {
+	p, _ := config(ctx, flags, standIns(), "--no-env-resolution")
+	return p
+}
+
+func config(ctx context.Context, flags, defaults []string, options ...string) (p project, _ error) {
+	out, err := dockerWith(ctx, defaults, slices.Concat([]string{"compose"}, flags, []string{"--profile", "*", "config", "--format", "json"}, options))
 	if err != nil {
 		return p, fmt.Errorf("%w. Run it to see why", err)
 	}

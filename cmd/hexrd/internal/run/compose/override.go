@@ -14,7 +14,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/trust"
 )
 
@@ -22,6 +21,7 @@ import (
 type override struct {
 	*notice.Log
 	project  project
+	declared project // from loadDeclared
 	front    lasting.Front
 	services map[string]addition
 }
@@ -37,19 +37,21 @@ type addition struct {
 
 // add leads a service to the front. The env_file has the CA and its hosts in hooks.Env, so `up` recreates the service when they change.
 func (o override) add(ctx context.Context, name string) error {
-	a := o.services[name]
-	if empty := o.emptyVariables(name); len(empty) > 0 {
-		file, err := o.front.WriteFragment(empty)
-		if err != nil {
-			return err
-		}
-		a.Extends = map[string]string{"file": file, "service": lasting.FragmentService}
+	s, a, omitted := o.project.Services[name], o.services[name], o.omitted(name)
+	image, imageErr := imageEnvironment(ctx, cmp.Or(s.Image, o.project.Name+"-"+name))
+	fragment, envFile, err := o.front.WriteFragment(lasting.Service{
+		Forced: o.emptyVariables(name, omitted), Omitted: omitted,
+		Direct: o.direct(image.With(s.Environment)), ExtraHosts: o.project.extraHosts(name),
+	})
+	if err != nil {
+		return err
 	}
-	a.EnvFile, a.Environment = []string{o.front.EnvFile()}, o.environment(ctx, name)
+	a.Extends = map[string]string{"file": fragment, "service": lasting.FragmentService}
+	a.EnvFile, a.Environment = []string{envFile}, o.environment(name, image, imageErr == nil)
 	a.Volumes = []map[string]any{{"type": "bind", "source": o.front.Public(), "target": lasting.MountPoint, "read_only": true}}
 	o.services[name] = a
 	o.addHost(name)
-	if hasPlaceholder(o.project.Services[name].Build.Args) {
+	if hasPlaceholder(s.Build.Args) {
 		o.Say("warning: the build of service %q gets a placeholder, and hidden keys don't work during builds", name)
 	}
 	return nil
@@ -57,22 +59,21 @@ func (o override) add(ctx context.Context, name string) error {
 
 // emptyVariables returns those of the front's that a service sets to nothing, as with ${DATABASE_URL} and a rewritten .env.
 // Compose's !reset can't remove them from an `environment` that is a list.
-func (o override) emptyVariables(name string) (empty []string) {
+func (o override) emptyVariables(name string, omitted []string) (empty []string) {
 	unset := standIns()
 	for variable, value := range o.project.Services[name].Environment {
-		if (value == "" || slices.Contains(unset, variable+"="+value)) && o.front.Vars[variable] != "" {
+		isEmpty := value == "" || slices.Contains(unset, variable+"="+value)
+		if isEmpty && o.front.Vars[variable] != "" && !slices.Contains(omitted, variable) {
 			empty = append(empty, variable)
 		}
 	}
+	slices.Sort(empty)
 	return empty
 }
 
-func (o override) environment(ctx context.Context, name string) map[string]string {
+func (o override) environment(name string, image environ.List, hasImage bool) map[string]string {
 	s := o.project.Services[name]
-	image, err := imageEnvironment(ctx, cmp.Or(s.Image, o.project.Name+"-"+name))
-	own := image.With(s.Environment)
-	direct := o.noProxy(own)
-	env := map[string]string{"NO_PROXY": direct, "no_proxy": direct}
+	own, env := image.With(s.Environment), map[string]string{}
 	for _, variable := range trust.Variables {
 		if file := image.Get(variable); file != "" && o.front.Vars[variable] != "" && !trust.IsSystem(file) {
 			o.Say("service %q trusts this machine's CAs instead of those in its image's %s", name, variable)
@@ -80,7 +81,7 @@ func (o override) environment(ctx context.Context, name string) map[string]strin
 	}
 	switch {
 	case own.Get(hooks.Env) == hooks.Off:
-	case err != nil:
+	case !hasImage:
 		o.Say("service %q has no image yet, so it gets no hooks for clients that ignore HTTPS_PROXY. Build or pull it, and run this command again", name)
 	default:
 		loaded := hooks.Load(own.With(o.front.Vars), slices.Concat(s.Entrypoint, s.Command))
@@ -91,22 +92,6 @@ func (o override) environment(ctx context.Context, name string) map[string]strin
 		}
 	}
 	return env
-}
-
-// noProxy adds the names that resolve only inside the project to a service's own exemptions.
-func (o override) noProxy(own environ.List) string {
-	names := egress.Entries(o.front.Vars["NO_PROXY"] + "," + own.Get("NO_PROXY") + "," + own.Get("no_proxy"))
-	for name, s := range o.project.Services {
-		names = append(names, name, s.Hostname, s.ContainerName)
-		for _, network := range s.Networks {
-			names = append(names, network.Aliases...)
-		}
-		for _, link := range s.Links {
-			names = append(names, strings.Split(link, ":")...)
-		}
-	}
-	slices.Sort(names)
-	return strings.TrimPrefix(strings.Join(slices.Compact(names), ","), ",")
 }
 
 // addHost makes lasting.BridgeHost resolve in a service. One that shares another's network also shares its /etc/hosts.

@@ -25,6 +25,7 @@ type front struct {
 	devDir string
 	access *program.Access
 	vars   map[string]string
+	bound  []string // HOST:PORT
 	notes  notes
 
 	listeners []*listener // for HTTP and PostgreSQL
@@ -49,7 +50,7 @@ func (f *front) open(ctx context.Context, changes chan<- struct{}) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.Containers {
+	if f.bound = opened.Bound; f.Containers {
 		f.vars = f.containerVariables(opened.Env)
 	} else {
 		f.vars = f.hostVariables(opened.Env)
@@ -86,7 +87,7 @@ func (f *front) read(ctx context.Context, log io.Writer) (*program.Access, error
 	if err != nil {
 		return nil, err
 	}
-	return program.Open(ctx, program.Config{Caller: who, Shell: environ.List{"HOME=" + os.Getenv("HOME")}, Log: log})
+	return program.Open(ctx, program.Config{Caller: who, Shell: environ.List{"HOME=" + os.Getenv("HOME")}, Loaded: strings.Fields(f.loaded), Log: log})
 }
 
 func (f *front) isCurrent(ctx context.Context) (bool, error) {

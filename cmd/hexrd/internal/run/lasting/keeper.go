@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -84,6 +86,9 @@ func (k *keeper) sync(ctx context.Context, changes chan<- struct{}) error {
 		}
 		return err
 	}
+	if p := projects[slices.IndexFunc(projects, s.belongsTo)]; !s.Containers {
+		s.loaded = strings.Join(program.Rewritten{Project: p.Path(), Files: p.Rewritten}.Loaded(s.Proxy), " ")
+	}
 	if k.front != nil && k.front.state == s {
 		switch current, err := k.front.isCurrent(ctx); {
 		case err != nil:
@@ -143,6 +148,7 @@ func (k *keeper) status(err error) (status dev.FrontStatus) {
 		status.Failure = err.Error()
 	}
 	if k.front != nil {
+		status.Bound, status.Proxy = k.front.bound, k.front.Proxy.WithProxy()
 		if status.Notes = k.front.notes.take(); k.front.Containers {
 			status.Vars = k.front.vars
 		}

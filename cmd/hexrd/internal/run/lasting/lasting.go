@@ -7,6 +7,7 @@
 //	docker.env   the same without quotes, for `docker run`
 //	compose.env  those that --rewrite has commented out, for ${NAME} in a Compose file
 //	*.yaml       some of them again, as Compose files
+//	*.env        all but those that a Compose service sets itself
 //	public/      CA files and hooks; containers mount only this
 //
 // Commands write front.json with Ensure. The dev cluster's supervisor runs a Server, which writes the rest.
@@ -72,7 +73,9 @@ type Options struct {
 // Front is a front that serves.
 type Front struct {
 	Dir
-	Vars map[string]string // only for containers
+	Vars    map[string]string // only for containers
+	Project dev.Project
+	bound   []string // HOST:PORT
 }
 
 // Ensure creates a front if necessary, and returns once it serves the project's current secrets.
@@ -94,16 +97,20 @@ func Ensure(ctx context.Context, o Options) (Front, error) {
 	if status.Failure != "" {
 		return Front{}, errors.New(status.Failure)
 	}
+	if needsCurrent := s.Containers || s.Proxy == dev.ProxyOnly; needsCurrent && status.Proxy == dev.ProxyOff {
+		o.Caller.Say("warning: an older hexrd started the dev cluster, so these variables may be wrong. Run `hexrd dev stop` and then this command")
+	}
 	if status.Route != route() {
 		o.Caller.Say("the dev cluster was started with another proxy or other CAs than this shell has. To use this shell's, run `hexrd dev stop` and then this command")
 	}
 	if changed {
-		o.Caller.Say("programs with these variables have HTTPS only while the dev cluster runs. After a reboot, start it with `hexrd run -- true`")
+		o.Caller.Say("programs with these variables have HTTPS only while the dev cluster runs. After a reboot, start it with `hexrd run -- true`. " +
+			"If a request fails, run this command again to see why")
 	}
 	if changed && s.IP != loopback {
 		o.Caller.Say("if requests time out, let containers reach ports %d and %d of %s through this machine's firewall", s.Ports[0], s.Ports[1], s.IP)
 	}
-	return Front{dir, status.Vars}, nil
+	return Front{dir, status.Vars, p, status.Bound}, nil
 }
 
 // route is dev.FrontStatus.Route for this process's environment.
@@ -120,7 +127,7 @@ func currentProject(ctx context.Context, cfg caller.Config) (dev.Project, error)
 	case err != nil:
 		return dev.Project{}, err
 	case len(w.Nearest()) == 0:
-		return dev.Project{}, exit.Usagef("this directory is in no project: run `hexrd run --import .env --proxy --rewrite -- true` first")
+		return dev.Project{}, exit.Usagef("this directory is in no project: run `hexrd run --import .env --proxy=only --rewrite -- true` first")
 	}
 	p, err := caller.CurrentProject(ctx, cfg)
 	if _, sandboxed := w.Projects.SandboxFor(w.Dir, p.Agent); sandboxed {

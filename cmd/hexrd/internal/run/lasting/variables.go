@@ -16,11 +16,14 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -81,30 +84,53 @@ func (f *front) containerVariables(e program.Env) map[string]string {
 			vars[name] = strings.ReplaceAll(value, f.dir.Public(), MountPoint)
 		}
 	}
+	if f.Proxy == dev.ProxyOnly {
+		maps.Copy(vars, baseURLsOfKeys(e.Vars))
+	}
 	direct := "127.0.0.1,localhost," + BridgeHost
 	vars["NO_PROXY"], vars["no_proxy"], vars["NODE_USE_ENV_PROXY"] = direct, direct, "1"
 	f.sayReadable("containers get", vars)
 	return vars
 }
 
-func (f *front) writeFiles() error {
-	var quoted, raw, commentedOut []byte
-	for _, name := range slices.Sorted(maps.Keys(f.vars)) {
-		quoted = fmt.Appendf(quoted, "%s=%s\n", name, quote(f.vars[name]))
-		if f.isCommentedOut(name) {
-			commentedOut = fmt.Appendf(commentedOut, "%s=%s\n", name, quote(f.vars[name]))
+// baseURLsOfKeys returns the stored URLs of gateways, without which their keys' placeholders would go to the public services.
+func baseURLsOfKeys(vars map[string]string) map[string]string {
+	urls := map[string]string{}
+	for key, value := range vars {
+		preset, _ := presets.Of(key)
+		for _, name := range preset.Base.Variables {
+			if vars[name] != "" && targets.IsPlaceholder(value) {
+				urls[name] = vars[name]
+			}
 		}
+	}
+	return urls
+}
+
+func (f *front) writeFiles() error {
+	var raw []byte
+	for _, name := range slices.Sorted(maps.Keys(f.vars)) {
 		if fitsDockerEnvFile(name, f.vars[name]) {
 			raw = fmt.Appendf(raw, "%s=%s\n", name, f.vars[name])
 		}
 	}
 	if f.Containers {
 		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw),
-			replace(f.dir.CommentedOutFile(), commentedOut), Front{f.dir, f.vars}.updateFragments()); err != nil {
+			replace(f.dir.CommentedOutFile(), quoted(f.vars, f.isCommentedOut)), Front{Dir: f.dir, Vars: f.vars, bound: f.bound}.updateFragments()); err != nil {
 			return err
 		}
 	}
-	return replace(f.dir.EnvFile(), quoted)
+	return replace(f.dir.EnvFile(), quoted(f.vars, func(string) bool { return true }))
+}
+
+// quoted returns an env file with the wanted variables.
+func quoted(vars map[string]string, wanted func(name string) bool) (text []byte) {
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		if wanted(name) {
+			text = fmt.Appendf(text, "%s=%s\n", name, quote(vars[name]))
+		}
+	}
+	return text
 }
 
 // fitsDockerEnvFile reports whether docker, which scans lines of UTF-8 and has no quotes, would read a value unchanged.

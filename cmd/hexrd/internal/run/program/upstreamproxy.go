@@ -65,13 +65,16 @@ func (f *front) noProxy() string {
 }
 
 // withoutServices removes the entries of a NO_PROXY that some client would apply to one of the services (HOST:PORT).
-// Python's requests matches any suffix, even within a label.
 func withoutServices(noProxy string, services []string) string {
-	return strings.Join(slices.DeleteFunc(egress.Entries(noProxy), func(entry string) bool {
-		entry = egress.HostOf(entry)
-		suffix := strings.ToLower(strings.Trim(entry[strings.LastIndex(entry, "*")+1:], "."))
-		return suffix == "" || slices.ContainsFunc(services, func(service string) bool {
-			return strings.HasSuffix(service, suffix) || strings.Contains(service, suffix+":")
-		})
-	}), ",")
+	return strings.Join(slices.DeleteFunc(egress.Entries(noProxy), func(entry string) bool { return Exempts(entry, services) }), ",")
+}
+
+// Exempts reports whether some client would apply an entry of NO_PROXY to one of the services (HOST:PORT). Python's requests
+// matches any suffix, even within a label.
+func Exempts(entry string, services []string) bool {
+	entry = egress.HostOf(entry)
+	suffix := strings.ToLower(strings.Trim(entry[strings.LastIndex(entry, "*")+1:], "."))
+	return suffix == "" || slices.ContainsFunc(services, func(service string) bool {
+		return strings.HasSuffix(service, suffix) || strings.Contains(service, suffix+":")
+	})
 }
