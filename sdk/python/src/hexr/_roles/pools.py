@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import contextvars
 import functools
-import threading
+import sys
+import types
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
@@ -16,7 +17,7 @@ from .. import _context, _fork
 from .._call import Call
 from .._context import Agent
 
-_installed = False
+_installed: set[types.ModuleType] = set()  # the copies of the module threading
 
 
 class Job:
@@ -41,12 +42,13 @@ def _in_worker_process(agent: Agent | None, function: Callable[..., Any]) -> Job
 
 
 def install() -> None:
-    """Wraps the pools and Thread.start, once for the life of the process."""
-    global _installed
-    if _installed:
+    """Wraps the pools and Thread.start, once. ddtrace may unload their modules, and the new copies then need it again."""
+    if sys.modules.get("threading") in _installed:
         return
     with _fork.no_fork():
-        if _installed:
+        import threading
+
+        if threading in _installed:
             return
         from concurrent.futures import Future, ProcessPoolExecutor, ThreadPoolExecutor
         from multiprocessing.pool import Pool
@@ -59,7 +61,9 @@ def install() -> None:
         for name in ("apply_async", "map_async", "starmap_async"):
             _carry(Pool, name, 0, "func", 3, "callback", 4, "error_callback")
         _mark_bare_threads(threading.Thread)
-        _installed = True
+        if "start" in vars(threading.Timer):  # OpenTelemetry gives it a copy of the earlier Thread.start
+            _mark_bare_threads(threading.Timer)
+        _installed.add(threading)
 
 
 def _carry(cls: type, name: str, *functions: int | str) -> None:
@@ -88,11 +92,11 @@ def _mark_bare_threads(cls: Any) -> None:
         if starter is not None and starter.is_named and not has_context:
             job = Job(replace(starter, bare=True, owner=0), self.run)
 
-            def run() -> None:
+            def run(_: object) -> None:
                 self.__dict__.pop("run", None)  # a reference cycle
                 job()
 
-            self.run = run
+            self.run = types.MethodType(run, self)  # Sentry takes its __func__, and passes the thread
         original(self)
 
     cls.start = start
