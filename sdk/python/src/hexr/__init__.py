@@ -61,9 +61,10 @@ _load = _lazy.names(
     },
 )
 
+if not TYPE_CHECKING:  # or type checkers would accept any name
 
-def __getattr__(name: str) -> Any:
-    return import_module(".vault", __name__) if name == "vault" else _load(name)
+    def __getattr__(name: str) -> Any:
+        return import_module(".vault", __name__) if name == "vault" else _load(name)
 
 
 def __dir__() -> list[str]:

@@ -59,7 +59,8 @@ _load = _lazy.names(
         "with_vault": "_decorators",
     },
 )
-__getattr__ = _deprecated.vault(__name__, _load)
+if not TYPE_CHECKING:  # or type checkers would accept any name
+    __getattr__ = _deprecated.vault(__name__, _load)
 
 P = ParamSpec("P")
 R = TypeVar("R")
