@@ -13,7 +13,7 @@ from typing import Any, TypeVar, cast
 from . import _context, _telemetry
 from ._call import Call, Step
 from ._context import Agent
-from ._roles import classes, objects
+from ._roles import classes, objects, untested
 from ._roles.calls import run_as
 
 F = TypeVar("F")
@@ -28,11 +28,24 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
         def main():
             key = VaultClient().get("OPENAI_API_KEY")
 
+    With several roles, decorate each tool's function, create each model's key inside its role, and run the framework
+    itself outside any role, as ``main``:
+
         as_writer = hexr_agent(name="crew", tenant="acme", role="writer")
-        writer = as_writer(Agent(...))  # a framework's agent, compiled graph or tool
+
+        @tool
+        @as_writer
+        def publish(text: str) -> str: ...
+
+        key = as_writer(vault.provider("OPENAI_API_KEY"))()
+        writer = Agent(Model(api_key=key), tools=[publish])
 
     A call raises IdentityError unless the process has that identity. The innermost declaration wins, and undeclared
-    code runs as its caller. An object is changed in place, and its copies keep the role.
+    code runs as its caller, so don't decorate a tool that delegates to another agent. A tool has its role whichever agent
+    calls it. If a program declares only one role, `hexrd run` gives that role to the whole process.
+
+    In CrewAI, AutoGen, LangGraph and the OpenAI Agents SDK, ``as_writer(agent)`` also works: it changes an agent or a tool
+    in place, and its copies keep the role. Any other object may lose its role, so decorating it logs a warning.
 
     A call of a function, or of a class's own public method, is a span ``invoke_agent NAME``. Other arguments (resources,
     regions, description, ...) are kept in ``__hexr_agent__.metadata``.
@@ -42,7 +55,9 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
     def decorate(target: F) -> F:
         if not callable(target):
             objects.declare(target, agent)
+            untested.warn(target)
             return target
+        untested.warn(target)
         wrapped: Any = _class(agent, target) if inspect.isclass(target) else _function(agent, target)
         wrapped.__hexr_agent__ = agent
         return cast(F, wrapped)
