@@ -59,6 +59,15 @@ def completion(request: dict[str, Any]) -> dict[str, Any]:
     return {**ANSWERS["/chat/completions"], "model": request.get("model"), "choices": [{"index": 0, **choice}]}
 
 
+def events(answer: dict[str, Any]) -> str:
+    """A completion as a stream of one chunk."""
+    (choice,) = answer["choices"]
+    calls = [{"index": i, **call} for i, call in enumerate(choice["message"].get("tool_calls", []))]
+    part = {"index": 0, "finish_reason": choice["finish_reason"], "delta": {**choice["message"], "tool_calls": calls}}
+    chunk = {**answer, "object": "chat.completion.chunk", "choices": [part]}
+    return f"data: {json.dumps(chunk)}\n\ndata: [DONE]\n\n"
+
+
 @contextmanager
 def open_laptop(home: Path) -> Iterator[Laptop]:
     laptop = Laptop(home)
@@ -68,9 +77,10 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             laptop.received.append((self.headers.get("Authorization", "").removeprefix("Bearer "), request))
             laptop.paths.append(self.path)
-            body = json.dumps(completion(request)).encode()
+            answer, streams = completion(request), request.get("stream")
+            body = (events(answer) if streams else json.dumps(answer)).encode()
             self.send_response(200)
-            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Type", "text/event-stream" if streams else "application/json")
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)

@@ -1,4 +1,4 @@
-"""Hand-offs between roles in four real frameworks, under `hexrd run` and against a stand-in model.
+"""Hand-offs between roles in real frameworks, under `hexrd run` and against a stand-in model.
 
 `make test-frameworks` installs them and runs this file. The programs are in handoffs/.
 """
@@ -33,17 +33,22 @@ def completion(request: dict[str, Any]) -> dict[str, Any]:
     return {**ANSWERS["/chat/completions"], "choices": [{"index": 0, **choice}]}
 
 
-@pytest.mark.parametrize(("framework", "runs"), [("crewai", 6), ("autogen", 4), ("langgraph", 8), ("agents_sdk", 6)])
-def test_each_agent_runs_as_its_role(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, framework: str, runs: int) -> None:
+@pytest.fixture(autouse=True)
+def model(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stand_in, "completion", completion)
+
+
+def run(tmp_path: Path, framework: str) -> tuple[set[str], Counter[tuple[str, str]]]:
+    """Checks each model call's key. Returns the tools' results, and the number of gets by path and role."""
     shutil.copytree(Path(__file__).with_name("handoffs"), tmp_path, dirs_exist_ok=True)
     with stand_in.open_laptop(tmp_path) as laptop:
         for scope, owner in {"researcher": "researcher", "writer": "writer", "*": "everybody"}.items():
             laptop.put(f"crew/{scope}", "OPENAI_API_KEY", f"sk-key-of-{owner}", "--broker openai")
             for path in ROLE_OF_SECRET:
                 laptop.put(f"crew/{scope}", path, owner)
+        laptop.put("crew/researcher", "NOTES", "researcher")
 
-        laptop.sh(f"hexrd run -- python with_{framework}.py")
+        assert "cannot guarantee" not in laptop.sh(f"hexrd run -- python with_{framework}.py").stderr
 
         users = laptop.users()
         gets = laptop.sh("hexrd dev exec /hexr/auditor/ben -- hexrd audit query --operation get --output json").stdout
@@ -51,7 +56,19 @@ def test_each_agent_runs_as_its_role(tmp_path: Path, monkeypatch: pytest.MonkeyP
     senders = [ROLE_OF_MODEL[request["model"]] for _, request in laptop.received]
     assert [key for key, _ in laptop.received] == [f"sk-key-of-{role}" for role in senders]
     assert users == [f"crew/{role}" for role in senders]
-    results = set(re.findall(r"(?:searched|published|cited) as \w+", str(laptop.received)))
+    results = set(re.findall(r"(?:searched|published|cited|peeked|denied) as \w+", str(laptop.received)))
+    return results, Counter((row["path"], row["caller"].rpartition("/")[2]) for row in map(json.loads, gets.splitlines()))
+
+
+@pytest.mark.parametrize(("framework", "runs"), [("crewai", 6), ("autogen", 4), ("langgraph", 8), ("agents_sdk", 6)])
+def test_each_agent_runs_as_its_role(tmp_path: Path, framework: str, runs: int) -> None:
+    results, reads = run(tmp_path, framework)
     assert results == {"searched as researcher", "published as writer", "cited as researcher"}
-    reads = Counter((row["path"], row["caller"].rpartition("/")[2]) for row in map(json.loads, gets.splitlines()))
     assert reads == dict.fromkeys(ROLE_OF_SECRET.items(), runs)
+
+
+@pytest.mark.parametrize("framework", ["pydantic_ai", "llamaindex", "agent_framework"])
+def test_each_function_runs_as_its_role_and_a_forgotten_one_as_main(tmp_path: Path, framework: str) -> None:
+    results, reads = run(tmp_path, framework)
+    assert results == {"searched as researcher", "published as writer", "denied as main"}
+    assert reads == {("SEARCH_KEY", "researcher"): 4, ("CMS_TOKEN", "writer"): 4, ("NOTES", "main"): 4}

@@ -13,11 +13,13 @@ as_researcher = hexr_agent(name="crew", tenant="dev", role="researcher")
 as_writer = hexr_agent(name="crew", tenant="dev", role="writer")
 
 
+@as_researcher
 def search(text: str) -> str:
     """Searches the web."""
     return f"found with a key of {len(vault.get('SEARCH_KEY'))} characters"
 
 
+@as_writer
 def publish(text: str) -> str:
     """Publishes an article."""
     return f"published with a token of {len(vault.get('CMS_TOKEN'))} characters"
@@ -30,12 +32,12 @@ def model() -> OpenAIChatCompletionClient:
 
 def researcher() -> AssistantAgent:
     llm = as_researcher(model)()
-    return as_researcher(AssistantAgent("researcher", llm, tools=[search], reflect_on_tool_use=True))
+    return AssistantAgent("researcher", llm, tools=[search], reflect_on_tool_use=True)
 
 
 def writer() -> AssistantAgent:
     llm = as_writer(model)()
-    return as_writer(AssistantAgent("writer", llm, tools=[publish], reflect_on_tool_use=True))
+    return AssistantAgent("writer", llm, tools=[publish], reflect_on_tool_use=True)
 
 
 ROLES = {"researcher": researcher, "writer": writer}

@@ -12,12 +12,14 @@ as_writer = hexr_agent(name="crew", tenant="dev", role="writer")
 
 
 @tool
+@as_researcher
 def search(text: str) -> str:
     """Searches the web."""
     return f"found with a key of {len(vault.get('SEARCH_KEY'))} characters"
 
 
 @tool
+@as_writer
 def publish(text: str) -> str:
     """Publishes an article."""
     return f"published with a token of {len(vault.get('CMS_TOKEN'))} characters"
@@ -30,12 +32,12 @@ def model() -> LLM:
 
 def researcher() -> Agent:
     llm = as_researcher(model)()
-    return as_researcher(Agent(role="researcher", goal="Find facts", backstory="A librarian", llm=llm, tools=[search]))
+    return Agent(role="researcher", goal="Find facts", backstory="A librarian", llm=llm, tools=[search])
 
 
 def writer() -> Agent:
     llm = as_writer(model)()
-    return as_writer(Agent(role="writer", goal="Publish an article", backstory="A reporter", llm=llm, tools=[publish]))
+    return Agent(role="writer", goal="Publish an article", backstory="A reporter", llm=llm, tools=[publish])
 
 
 ROLES = {"researcher": researcher, "writer": writer}
