@@ -108,6 +108,7 @@ def test_in_an_empty_directory(user: Newcomer) -> None:
         said = user.run_the_page(f"env OPENAI_BASE_URL={model.url}/v1 python agent.py")
 
     assert user.followed[:2] == ["hexrd put ANTHROPIC_API_KEY", 'name="my-agent", tenant="acme-corp"']
+    assert "--import" not in said
     assert "OpenAI key starts with: sk-..." in said
     assert model.requests[0].headers["authorization"] == "Bearer sk-proj-..."
     assert re.search("(?s)SLACK_WEBHOOK.*`hexrd list --scope ROLE`", user.sh("hexrd list"))

@@ -17,6 +17,7 @@ type choice struct {
 	ids      string // as --as takes them
 	why      string
 	declared bool // by the program's source
+	second   bool // the program declares an agent, and the directory has another
 }
 
 // chooseAgent chooses between the agent that a program declares and the directory's.
@@ -44,7 +45,48 @@ func (r *run) chooseAgent(ctx context.Context, projects dev.Projects) (c choice,
 			return c, err
 		}
 	}
-	return choice{ids: declared, why: "as declared by @hexr_agent", declared: true}, r.checkDeclared(declared)
+	if err := r.checkDeclared(declared); err != nil {
+		return c, err
+	}
+	return r.chooseDeclared(ctx, declared)
+}
+
+// chooseDeclared chooses the identities that a program declares. The start line says what may surprise the user about them.
+func (r *run) chooseDeclared(ctx context.Context, ids string) (choice, error) {
+	c, agent := choice{ids: ids, why: "as declared by @hexr_agent", declared: true}, caller.AgentOf(ids)
+	if ids != agent && !strings.Contains(ids, ",") {
+		c.why += ". It declares no other role, so the whole process has this one, os.environ included"
+	}
+	other, err := r.otherAgent(ctx, agent)
+	if err != nil || other == "" {
+		return c, err
+	}
+	tenant, name, _ := strings.Cut(other, "/")
+	arguments := fmt.Sprintf("name=%q, tenant=%q", name, tenant)
+	if ids != agent {
+		arguments += ", role=..."
+	}
+	c.second = true
+	c.why += fmt.Sprintf(". `hexrd put` needs --agent %s, because this directory's secrets belong to another agent: @hexr_agent(%s)", agent, arguments)
+	return c, nil
+}
+
+// otherAgent returns the agent that the working directory has instead of a declared one, or "".
+func (r *run) otherAgent(ctx context.Context, declared string) (string, error) {
+	here := r.place.Nearest()
+	if _, own := here.Of(declared); own || r.remembers || r.place.Dir == "" {
+		return "", nil
+	}
+	usual, _, err := r.place.DefaultAgent(ctx, here)
+	if err != nil || usual == declared {
+		return "", err
+	}
+	if len(here) == 0 {
+		if inUse, err := r.place.HasSecrets(ctx, usual); err != nil || !inUse {
+			return "", err
+		}
+	}
+	return usual, nil
 }
 
 // checkDeclared refuses the identities that a program declares, if their agent belongs to another directory.
@@ -58,30 +100,11 @@ func (r *run) checkDeclared(ids string) error {
 }
 
 // adopt makes the working directory the project of a declared agent if neither has one, and returns that new project.
-// Otherwise it tells the user if commands such as `hexrd put` would not reach the agent.
-func (r *run) adopt(ctx context.Context) (added *dev.Project, _ error) {
-	agent, here := caller.AgentOf(r.ids), r.place.Nearest()
-	if _, own := here.Of(agent); own || r.place.Dir == "" {
+func (r *run) adopt(ctx context.Context) (added *dev.Project, err error) {
+	if r.second || len(r.place.Nearest()) > 0 || r.place.Dir == "" {
 		return nil, nil
 	}
-	usual, _, err := r.place.DefaultAgent(ctx, here)
-	if err != nil {
-		return nil, err
-	}
-	if len(here) > 0 {
-		if usual != agent {
-			r.Caller.Say("commands such as `hexrd put` need --agent %s to reach this program's secrets", agent)
-			r.sayMismatch(usual)
-		}
-		return nil, nil
-	}
-	switch inUse, err := r.place.HasSecrets(ctx, usual); {
-	case err != nil:
-		return nil, err
-	case inUse && usual != agent:
-		r.sayMismatch(usual)
-		return nil, nil
-	}
+	agent := caller.AgentOf(r.ids)
 	err = dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
 		if len(latest.Nearest(r.place.Dir)) > 0 { // another run came first
 			return latest, nil
@@ -95,19 +118,4 @@ func (r *run) adopt(ctx context.Context) (added *dev.Project, _ error) {
 		return latest.With(*added), nil
 	})
 	return added, err
-}
-
-// sayMismatch prints the decorators that would give the declared roles to the directory's agent.
-func (r *run) sayMismatch(agent string) {
-	tenant, name, _ := strings.Cut(agent, "/")
-	var decorators []string
-	for id := range strings.SplitSeq(r.ids, ",") {
-		arguments := fmt.Sprintf("name=%q, tenant=%q", name, tenant)
-		if role, named := strings.CutPrefix(id, caller.AgentOf(id)+"/"); named {
-			arguments += fmt.Sprintf(", role=%q", role)
-		}
-		decorators = append(decorators, "\n    @hexr_agent("+arguments+")")
-	}
-	r.Caller.Say("the program declares %s, so it gets none of the secrets of this directory's agent, %s. To use those, declare:%s",
-		caller.AgentOf(r.ids), agent, strings.Join(decorators, ""))
 }

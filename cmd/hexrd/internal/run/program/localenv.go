@@ -13,8 +13,9 @@ import (
 )
 
 // OfferImport compares .env files with what the program gets. It can't know which side is right. Without such a
-// file it warns of an agent that has no secrets: the user may have imported them for another one.
-func (a *Access) OfferImport(env Env, files []string) {
+// file it warns of an agent that has no secrets: the user may have imported them for another one. A declared agent
+// gets no such warning, since its program may store its own.
+func (a *Access) OfferImport(env Env, files []string, declared bool) {
 	if len(a.cfg.Only) > 0 || !a.inDev() || len(files) == 0 {
 		return
 	}
@@ -25,7 +26,7 @@ func (a *Access) OfferImport(env Env, files []string) {
 		found += len(variables)
 		a.compare(env, hexrv1.Printable(file), variables)
 	}
-	if found == 0 && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
+	if found == 0 && !declared && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
 		a.Say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
 			"their agent, and `hexrd project link AGENT` selects it; otherwise import them with "+firstImportFor, a.agentName())
 	}
