@@ -53,14 +53,13 @@ roles = [hexr_agent("roles", "acme", role) for role in ("researcher", "writer")]
 roles[0](vault.whoami)()  # the first declared call wraps the threads and pools
 """
 
-WORK = """
-import asyncio, os, threading, traceback
-from concurrent.futures import ThreadPoolExecutor
-from openai import AsyncOpenAI
+EXIT_INSTEAD_OF_HANGING = """
+import os, threading, traceback
+threading.excepthook = lambda failure: traceback.print_exception(failure.exc_value) or os._exit(1)
+"""
 
-def exit_instead_of_hanging(failure):
-    traceback.print_exception(failure.exc_value)
-    os._exit(1)
+THREADS = """
+from concurrent.futures import ThreadPoolExecutor
 
 def say_who():
     try:
@@ -68,32 +67,48 @@ def say_who():
     except IdentityError:
         print("nobody")
 
-async def work():
-    async with AsyncVaultClient() as client, AsyncOpenAI(api_key=client.provider("WHO")) as model:
-        await model.chat.completions.create(model="gpt-4o", messages=[])
+def work():
     pool.submit(say_who).result()
     assert pool.submit(trace_id).result() == trace_id()
     for thread in (threading.Thread(target=say_who), threading.Timer(0, say_who)):
         thread.start()
         thread.join()
 
-threading.excepthook = exit_instead_of_hanging
 with ThreadPoolExecutor(1) as pool:
     for as_role in roles:
-        asyncio.run(as_role(work)())
+        as_role(work)()
 """
+
+MODEL = """
+import asyncio
+from openai import AsyncOpenAI
+
+async def work():
+    async with AsyncVaultClient() as client, AsyncOpenAI(api_key=client.provider("WHO")) as model:
+        await model.chat.completions.create(model="gpt-4o", messages=[])
+
+for as_role in roles:
+    asyncio.run(as_role(work)())
+"""
+
+
+def run(home: Path, start: str, work: str, **env: str) -> str:
+    env |= {name: value for name, value in os.environ.items() if name.startswith(("HEXR", "SPIFFE", "PYTHON"))}
+    env |= {**NO_REPORTS, "HOME": str(home), "DD_TRACE_AGENT_URL": f"unix://{home}/no-agent"}
+    program = start + EXIT_INSTEAD_OF_HANGING + work
+    done = subprocess.run([sys.executable, "-c", program], env=env, capture_output=True, text=True, timeout=240)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
 
 
 @pytest.mark.parametrize("order", ["before", "after"])
 @pytest.mark.parametrize("monitor", MONITORS)
 def test_threads_keep_their_roles_and_traces(tmp_path: Path, monitor: str, order: str) -> None:
     start = MONITORS[monitor] + SDK if order == "before" else SDK + MONITORS[monitor]
-    env = {name: value for name, value in os.environ.items() if name.startswith(("HEXR", "SPIFFE", "PYTHON"))}
-    with provider() as model:
-        env |= {**NO_REPORTS, "HOME": str(tmp_path), "OPENAI_BASE_URL": model.url}
-        env["DD_TRACE_AGENT_URL"] = f"unix://{tmp_path}/no-agent"
-        done = subprocess.run([sys.executable, "-c", start + WORK], env=env, capture_output=True, text=True, timeout=240)
+    assert run(tmp_path, start, THREADS).split() == ["researcher", "nobody", "nobody", "writer", "nobody", "nobody"]
 
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.split() == ["researcher", "nobody", "nobody", "writer", "nobody", "nobody"]
+
+def test_async_openai_after_sentry(tmp_path: Path) -> None:
+    with provider() as model:
+        run(tmp_path, SENTRY + SDK, MODEL, OPENAI_BASE_URL=model.url)
     assert [request.headers["authorization"] for request in model.requests] == ["Bearer researcher", "Bearer writer"]
