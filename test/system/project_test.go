@@ -29,7 +29,7 @@ func TestDeclaredAgentsGetAProject(t *testing.T) {
 		{"first", declare + "declared bot --env A=none || hexrd project list", "no projects"},
 		{"first", declare + "declared bot; echo a | hexrd put DB; declared bot", `remembering dev/bot.*by @hexr_agent\n\[a]\n$`},
 		{"first", `echo 'import team' >b.py; echo '@hexr_agent("crew", "dev", "a")' >team.py; hexrd run true b.py`, `^[^\n]*dev/crew/a, as declared[^\n]*whole process[^\n]*name="bot", tenant="dev", role=\.\.\.\)\n$`},
-		{"first", declare + "echo DB=a >.env; declared two; rm .env", `^[^\n]*needs --agent dev/two,[^\n]*name="bot", tenant="dev"\)\n\[]\n$`},
+		{"first", declare + "echo DB=a >.env; declared two; rm .env", `^[^\n]*needs --agent dev/two[^\n]*name="bot", tenant="dev"\)\n\[]\n$`},
 		{"first", declare + "echo 2 | hexrd put DB --agent dev/two; declared two", `\n\[2]\n$`},
 		{"pair", `printf '@hexr_agent("pair", "dev", "%s")\n' a main >a.py; hexrd run true a.py`, `by @hexr_agent\n[^\n]*remembering dev/pair for this directory\n$`},
 		{"first", `import '# hexrd: --to https://other.example\nOPENAI_API_KEY=sk-1234567890' || hexrd get DB`, "Nothing was imported.*\na$"},
@@ -41,8 +41,7 @@ func TestDeclaredAgentsGetAProject(t *testing.T) {
 		{"shop", "import DB=shop", "remembering dev/shop for"},
 		{"clone", declare + "declared shop || hexrd run printenv DB || echo refused", "belongs to ~/shop.*\nrefused\n$"},
 
-		{"old", declare + `echo old | hexrd dev exec dev/old "$0" put DB; declared new; hexrd run printenv DB`, `name="old", tenant="dev".*\nold\n$`},
-		{"old", declare + "echo new | hexrd put DB --agent dev/new; declared new", `needs --agent dev/new,.*\n\[new]\n$`},
+		{"old", declare + `echo old | hexrd dev exec dev/old "$0" put DB; declared new; hexrd run printenv DB`, `by @hexr_agent\. This directory.*name="old", tenant="dev".*\nold\n$`},
 	})
 }
 

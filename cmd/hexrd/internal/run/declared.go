@@ -66,8 +66,11 @@ func (r *run) chooseDeclared(ctx context.Context, ids string) (choice, error) {
 	if ids != agent {
 		arguments += ", role=..."
 	}
+	if len(r.place.Nearest()) > 0 { // without a project, that command finds no cluster
+		c.why += ". `hexrd put` needs --agent " + agent
+	}
+	c.why += ". This directory's secrets belong to another agent: @hexr_agent(" + arguments + ")"
 	c.second = true
-	c.why += fmt.Sprintf(". `hexrd put` needs --agent %s, because this directory's secrets belong to another agent: @hexr_agent(%s)", agent, arguments)
 	return c, nil
 }
 
