@@ -109,7 +109,10 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(), Certificates: s.certificates(),
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
-		BackupReports: s.backups.known(),
+		BackupReports: s.backups.known(), StoreBytes: store.Size(),
+	}
+	if free, total := diskSpace(s.disk.dir); total > 0 {
+		resp.DiskFreeBytes = &free
 	}
 	resp.CertificateLacksAddress = slices.ContainsFunc(resp.Members, func(m *clusterpb.Member) bool { return m.GetId() == s.nodeID && s.svid.lacks(m.GetAddress()) })
 	resp.Mark, resp.MarkTerm = s.node.Mark(from)

@@ -637,6 +637,8 @@ type StatusResponse struct {
 	CatchingUp              bool                     `protobuf:"varint,46,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                                                                   // its store may lack much of what is committed
 	BackupReports           map[string]*BackupReport `protobuf:"bytes,47,rep,name=backup_reports,json=backupReports,proto3" json:"backup_reports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by SPIFFE ID
 	CertificateLacksAddress bool                     `protobuf:"varint,48,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"`                                          // as in hexr.v1.Member
+	DiskFreeBytes           *uint64                  `protobuf:"varint,49,opt,name=disk_free_bytes,json=diskFreeBytes,proto3,oneof" json:"disk_free_bytes,omitempty"`                                                                  // unset: unknown, as with nodes up to 0.4.0
+	StoreBytes              uint64                   `protobuf:"varint,50,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`                                                                                   // about the size of a snapshot
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -802,6 +804,20 @@ func (x *StatusResponse) GetCertificateLacksAddress() bool {
 		return x.CertificateLacksAddress
 	}
 	return false
+}
+
+func (x *StatusResponse) GetDiskFreeBytes() uint64 {
+	if x != nil && x.DiskFreeBytes != nil {
+		return *x.DiskFreeBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetStoreBytes() uint64 {
+	if x != nil {
+		return x.StoreBytes
+	}
+	return 0
 }
 
 // BackupReport is what a backup service last said. Its times are in nanoseconds.
@@ -1592,7 +1608,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\x83\a\n" +
+	"\rStatusRequest\"\xe5\a\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1615,13 +1631,17 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\vcatching_up\x18. \x01(\bR\n" +
 	"catchingUp\x12Y\n" +
 	"\x0ebackup_reports\x18/ \x03(\v22.hexr.cluster.v1.StatusResponse.BackupReportsEntryR\rbackupReports\x12:\n" +
-	"\x19certificate_lacks_address\x180 \x01(\bR\x17certificateLacksAddress\x1aZ\n" +
+	"\x19certificate_lacks_address\x180 \x01(\bR\x17certificateLacksAddress\x12+\n" +
+	"\x0fdisk_free_bytes\x181 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12\x1f\n" +
+	"\vstore_bytes\x182 \x01(\x04R\n" +
+	"storeBytes\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\x1a_\n" +
 	"\x12BackupReportsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x123\n" +
-	"\x05value\x18\x02 \x01(\v2\x1d.hexr.cluster.v1.BackupReportR\x05value:\x028\x01\"R\n" +
+	"\x05value\x18\x02 \x01(\v2\x1d.hexr.cluster.v1.BackupReportR\x05value:\x028\x01B\x12\n" +
+	"\x10_disk_free_bytes\"R\n" +
 	"\fBackupReport\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x14\n" +
 	"\x05every\x18\x02 \x01(\x03R\x05every\x12\x18\n" +
@@ -1771,6 +1791,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 	if File_cluster_clusterpb_peer_proto != nil {
 		return
 	}
+	file_cluster_clusterpb_peer_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -224,15 +224,16 @@ type StatusResponse struct {
 	Ready            bool                   `protobuf:"varint,11,opt,name=ready,proto3" json:"ready,omitempty"` // the node serves callers, as /health/ready reports
 	DiskFreeBytes    uint64                 `protobuf:"varint,13,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
 	DiskTotalBytes   uint64                 `protobuf:"varint,14,opt,name=disk_total_bytes,json=diskTotalBytes,proto3" json:"disk_total_bytes,omitempty"`
-	NotReady         string                 `protobuf:"bytes,15,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`                          // why the node is not ready, and what to do; empty if it is ready
-	Disk             string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                  // ok, warning, low (puts are refused), very low, critical (all but deletes are refused)
-	Warning          string                 `protobuf:"bytes,45,opt,name=warning,proto3" json:"warning,omitempty"`                                            // what an operator must look at now; empty: nothing
-	RotationsOverdue uint64                 `protobuf:"varint,46,opt,name=rotations_overdue,json=rotationsOverdue,proto3" json:"rotations_overdue,omitempty"` // secrets whose rotation is overdue
-	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                    // the time of the newest backup; unset: there is none
-	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
-	Level            uint32                 `protobuf:"varint,52,opt,name=level,proto3" json:"level,omitempty"`                                               // the cluster's feature level
-	MaxLevel         uint32                 `protobuf:"varint,53,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                         // the highest feature level that this node supports
-	LastArchive      *timestamppb.Timestamp `protobuf:"bytes,54,opt,name=last_archive,json=lastArchive,proto3" json:"last_archive,omitempty"`                 // when an archive last got audit rows; unset: never
+	NotReady         string                 `protobuf:"bytes,15,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`                            // why the node is not ready, and what to do; empty if it is ready
+	Disk             string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                    // ok, warning, low (puts are refused), very low, critical (all but deletes are refused)
+	Warning          string                 `protobuf:"bytes,45,opt,name=warning,proto3" json:"warning,omitempty"`                                              // what an operator must look at now; empty: nothing
+	RotationsOverdue uint64                 `protobuf:"varint,46,opt,name=rotations_overdue,json=rotationsOverdue,proto3" json:"rotations_overdue,omitempty"`   // secrets whose rotation is overdue
+	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                      // the time of the newest backup; unset: there is none
+	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                  // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
+	Level            uint32                 `protobuf:"varint,52,opt,name=level,proto3" json:"level,omitempty"`                                                 // the cluster's feature level
+	MaxLevel         uint32                 `protobuf:"varint,53,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                           // the highest feature level that this node supports
+	LastArchive      *timestamppb.Timestamp `protobuf:"bytes,54,opt,name=last_archive,json=lastArchive,proto3" json:"last_archive,omitempty"`                   // when an archive last got audit rows; unset: never
+	DiskMissingBytes uint64                 `protobuf:"varint,55,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"` // how much more free space the node needs to receive a snapshot as large as its store
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -421,6 +422,13 @@ func (x *StatusResponse) GetLastArchive() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *StatusResponse) GetDiskMissingBytes() uint64 {
+	if x != nil {
+		return x.DiskMissingBytes
+	}
+	return 0
+}
+
 type MembersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -461,7 +469,7 @@ type MembersResponse struct {
 	state                protoimpl.MessageState `protogen:"open.v1"`
 	Members              []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	Voters               uint32                 `protobuf:"varint,2,opt,name=voters,proto3" json:"voters,omitempty"`
-	FailuresBorne        uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers now
+	FailuresBorne        uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers and keeps up now
 	Leader               string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
 	Level                uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`                                                          // the cluster's feature level: the highest one that a member has applied
 	ExpiringCertificates []*ExpiringCertificate `protobuf:"bytes,6,rep,name=expiring_certificates,json=expiringCertificates,proto3" json:"expiring_certificates,omitempty"` // the earliest first
@@ -682,6 +690,8 @@ type Member struct {
 	Disk                    string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                                         // as in StatusResponse; empty if the member does not answer
 	MaxLevel                uint32                 `protobuf:"varint,41,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                // the highest feature level that the member supports; 0 if it does not answer
 	CertificateLacksAddress bool                   `protobuf:"varint,42,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"` // its certificate comes from `hexrd cert`, and is for other hosts than that of address
+	CatchingUp              bool                   `protobuf:"varint,43,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                          // it answers, but is behind the leader and may be stuck; failures_borne does not count it
+	DiskMissingBytes        uint64                 `protobuf:"varint,44,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"`                      // as in StatusResponse, for the largest store of any member; 0 for nodes up to 0.4.0
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -784,6 +794,20 @@ func (x *Member) GetCertificateLacksAddress() bool {
 		return x.CertificateLacksAddress
 	}
 	return false
+}
+
+func (x *Member) GetCatchingUp() bool {
+	if x != nil {
+		return x.CatchingUp
+	}
+	return false
+}
+
+func (x *Member) GetDiskMissingBytes() uint64 {
+	if x != nil {
+		return x.DiskMissingBytes
+	}
+	return 0
 }
 
 type RemoveMemberRequest struct {
@@ -3380,7 +3404,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\xca\x05\n" +
+	"\rStatusRequest\"\xf8\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3408,7 +3432,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x14\n" +
 	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x185 \x01(\rR\bmaxLevel\x12=\n" +
-	"\flast_archive\x186 \x01(\v2\x1a.google.protobuf.TimestampR\vlastArchive\"\x10\n" +
+	"\flast_archive\x186 \x01(\v2\x1a.google.protobuf.TimestampR\vlastArchive\x12,\n" +
+	"\x12disk_missing_bytes\x187 \x01(\x04R\x10diskMissingBytes\"\x10\n" +
 	"\x0eMembersRequest\"\xba\x02\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
@@ -3426,7 +3451,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x97\x02\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xe6\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3437,7 +3462,10 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x12\n" +
 	"\x04disk\x18( \x01(\tR\x04disk\x12\x1b\n" +
 	"\tmax_level\x18) \x01(\rR\bmaxLevel\x12:\n" +
-	"\x19certificate_lacks_address\x18* \x01(\bR\x17certificateLacksAddress\"X\n" +
+	"\x19certificate_lacks_address\x18* \x01(\bR\x17certificateLacksAddress\x12\x1f\n" +
+	"\vcatching_up\x18+ \x01(\bR\n" +
+	"catchingUp\x12,\n" +
+	"\x12disk_missing_bytes\x18, \x01(\x04R\x10diskMissingBytes\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +
