@@ -22,6 +22,9 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
 	m.addDisk(st.disk)
+	m.gauge("store_bytes", "Size of this node's store, which is about that of a snapshot.", func() float64 {
+		return float64(st.node.Store().Size())
+	})
 	m.gauge("certificates_expiring", "Long-lived certificates of nodes, operators and services that are due for renewal.", func() float64 {
 		return float64(st.certs.alerting(st.node.Store().State()))
 	})
@@ -116,6 +119,10 @@ func (m metrics) addDisk(disk *diskWatch) {
 			return 0
 		}
 		return float64(free) / float64(total)
+	})
+	m.gauge("disk_free_bytes", "Free space in the data directory's file system.", func() float64 {
+		free, _ := diskSpace(disk.dir)
+		return float64(free)
 	})
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
 		return float64(disk.own.Load())

@@ -25,7 +25,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is running but not ready."
-          description: "`hexrd status --addr NODE` shows why. The node may be waiting for a join token."
+          description: "`hexrd status --addr NODE` shows why. The node may be waiting for a join token. If it is behind the leader, the cluster tolerates one failure fewer."
 
       - alert: HexrdNodeLags
         expr: max by (job) (hexrd_fsm_applied_index) - on (job) group_right hexrd_fsm_applied_index > 10000
@@ -65,6 +65,23 @@ groups:
         annotations:
           summary: The keys of an OIDC issuer have not been confirmed for three hours.
           description: Check `hexrd oidc list` and the log of `hexrd oidc sync`. Logins fail once the issuer changes its key, or after seven days.
+
+      - alert: HexrdDiskFullInTwoWeeks
+        # The trend is a day's, so that a busy hour or a compaction does not count. A new node needs six hours to have one, and a removed one has none.
+        expr: predict_linear(hexrd_disk_free_bytes[1d], 14 * 86400) < 0 and hexrd_disk_free_bytes offset 6h and hexrd_disk_free_bytes
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within two weeks.
+          description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in deploy/README.md.
+
+      - alert: HexrdNoRoomForSnapshot
+        expr: max by (job) (hexrd_store_bytes) + 128 * 2^20 - on (job) group_right hexrd_disk_free_bytes > 0 # with two log segments
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} needs {{ $value | humanize1024 }}B more free space to receive a snapshot."
+          description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in deploy/README.md.
 
       - alert: HexrdDiskFills
         expr: hexrd_disk_state >= 1

@@ -128,3 +128,36 @@ tests:
     promql_expr_test:
       - {eval_time: 15m, expr: 'ALERTS{alertname="HexrdConnectionsFull"}', exp_samples: []}
       - {eval_time: 30m, expr: 'count(ALERTS{alertname="HexrdConnectionsFull", alertstate="firing"})', exp_samples: [{value: 1}]}
+  - name: a node that is behind needs room for the largest store, not for its own
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_store_bytes{job="hexrd", instance="a"}', values: 5368709120x20}
+      - {series: 'hexrd_store_bytes{job="hexrd", instance="b"}', values: 1073741824x20}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="a"}', values: 6442450944x20}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="b"}', values: 6442450944x10 3221225472x10}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: HexrdNoRoomForSnapshot}
+      - eval_time: 20m
+        alertname: HexrdNoRoomForSnapshot
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: hexrd, instance: b}
+            exp_annotations:
+              summary: b needs 2.125GiB more free space to receive a snapshot.
+              description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in deploy/README.md.
+  - name: 100 reads a second take 1.65 MB in five minutes
+    interval: 5m
+    input_series:
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="15 days left"}', values: 7128000000-1650000x320}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="30 days left"}', values: 14256000000-1650000x320}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="compacts"}', values: 5000000000x280 4000000000x2 5000000000x40}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="new"}', values: _x280 9000000000 5000000000x40}
+      - {series: 'hexrd_disk_free_bytes{job="hexrd", instance="gone"}', values: 7128000000-1650000x280}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: HexrdDiskFullInTwoWeeks}
+      - eval_time: 26h
+        alertname: HexrdDiskFullInTwoWeeks
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: hexrd, instance: 15 days left}
+            exp_annotations:
+              summary: The disk of 15 days left will be full within two weeks.
+              description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in deploy/README.md.

@@ -39,6 +39,7 @@ extraEnv: {node: [], operator: [], backup: [], auditor: [], witness: [], keysync
 forceUpgrade: false
 
 # Size and class of each node's volume. An empty class is the cluster's default.
+# Every read adds an audit row: at 100 reads a second, 10Gi is too small after about ten days. See "Disk size" in deploy/README.md.
 storage: {size: 10Gi, class: ""}
 
 # Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://..., or file:/backups/ for a volume in this cluster,
@@ -47,7 +48,7 @@ storage: {size: 10Gi, class: ""}
 # before 0.3 needs `hexrd upgrade finish` first.
 backup: {to: "file:/backups/", every: 1h, keep: 48, separate: false}
 
-# The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes may then let go of old rows. Empty: it stays on the nodes.
+# The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes delete old rows once you also set audit_keep. Empty: it stays on the nodes.
 archive: ""
 
 # The age public keys that the rows in the archive are sealed for. Empty: they are in clear text.
