@@ -61,6 +61,32 @@ func isLow(err error) bool {
 	return errors.As(err, &e) && e.Reason == "DISK_LOW" && strings.Contains(e.Message, "operator")
 }
 
+// TestNoRoomForASnapshot: half of the disk is free, which is room for two log segments, but not for a second store.
+func TestNoRoomForASnapshot(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	testdisk.Mount(t, dir, 256)
+	disk := &smallDisk{t, dir, filepath.Join(dir, "ballast")}
+	c := startNode(t, func(_ string, c *server.Config) { c.DataDir = filepath.Join(dir, "data") })
+	if s, err := c.Operator.Status(t.Context()); err != nil || s.GetDiskMissingBytes() != 0 {
+		t.Fatal(s, err)
+	}
+	agent := c.Client("/agent/acme/bot/main")
+	for i := range 48 {
+		if _, err := agent.Put(t.Context(), fmt.Sprint("k", i), make([]byte, 64<<10), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Stop("n1") // which flushes the store
+	c.StartNode("n1")
+	testcluster.Until(t, "the node to miss the 3 MiB of its store", func() bool {
+		disk.leave(50)
+		s, _ := c.Operator.Status(t.Context())
+		m, _ := c.Operator.Members(t.Context())
+		return s.GetDiskMissingBytes()>>20 == 3 && len(m.GetMembers()) == 1 && m.GetMembers()[0].GetDiskMissingBytes()>>20 == 3
+	})
+}
+
 // TestDiskFillsUp fills a real file system beyond a node's limits, and makes room again.
 func TestDiskFillsUp(t *testing.T) {
 	t.Parallel()

@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// maxLag is how long a store that has caught up may take to apply what the leader has applied.
-	maxLag       = 2 * time.Second
-	catchUpPause = 25 * time.Millisecond
+	// A store has caught up once it applies within maxLag what the leader has applied, and until that takes longer than maxStall.
+	// The gap keeps a busy node from flapping.
+	maxLag, maxStall = 2 * time.Second, 5 * time.Second
+	catchUpPause     = 25 * time.Millisecond
+	recheckPause     = 2 * time.Second
 )
 
 // catchUp finds out whether this node's store is close behind the leader's. Lists and watches wait for the store, so they time out
@@ -23,20 +25,20 @@ type catchUp struct {
 	done    atomic.Bool
 }
 
-// CaughtUp reports whether this node's store has caught up since the node started, or last got a leader.
+// CaughtUp reports whether this node's store has caught up with the leader's, and has not fallen behind again.
 func (n *Node) CaughtUp() bool { return n.catchUp.done.Load() }
 
-// run checks again with each new leader, because a node that had none may have been cut off. The earlier result holds meanwhile,
-// so that an election does not take every node out of its load balancer.
+// run keeps checking, because a node can get stuck under one leader. It checks at once with a new leader, because a node that had
+// none may have been cut off. The earlier result holds meanwhile, so that an election does not take every node out of its load balancer.
 func (c *catchUp) run(ctx context.Context) {
 	for {
 		changed := c.members.leaderChanged.Next()
-		var again <-chan time.Time
+		pause := recheckPause
 		if !c.check(ctx) {
-			again = time.After(catchUpPause)
+			pause = catchUpPause
 		}
 		select {
-		case <-again:
+		case <-time.After(pause):
 		case <-changed:
 		case <-ctx.Done():
 			return
@@ -44,13 +46,17 @@ func (c *catchUp) run(ctx context.Context) {
 	}
 }
 
-// check reports whether the store reaches the leader's within maxLag.
+// check reports whether the store reaches the leader's in time.
 func (c *catchUp) check(ctx context.Context) bool {
 	index, known := c.leaderIndex(ctx)
 	if !known {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxLag)
+	limit := maxLag
+	if c.done.Load() {
+		limit = maxStall
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	c.done.Store(c.store.WaitApplied(ctx, index) == nil)
 	return c.done.Load()

@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/node"
+	"github.com/hexrdev/hexrd/server/internal/standing"
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
@@ -90,7 +91,19 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: unlessNever(store.State().LastBackup), Epoch: store.State().EpochName(),
 		LastArchive: unlessNever(store.State().ArchivedAt), RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
+		DiskMissingBytes: missingSpace(s.forNodes(""), store.Size()),
 	}
+}
+
+// snapshotReserve is for the two log segments that a node allocates when it installs a snapshot. HexrdNoRoomForSnapshot has it too.
+const snapshotReserve = 128 << 20
+
+// missingSpace returns how many more free bytes a node needs to receive a store of that size; 0 if its disk is unknown.
+func missingSpace(of *clusterpb.StatusResponse, storeBytes uint64) uint64 {
+	if needed := storeBytes + snapshotReserve; of.DiskFreeBytes != nil && of.GetDiskFreeBytes() < needed {
+		return needed - of.GetDiskFreeBytes()
+	}
+	return 0
 }
 
 func unlessNever(unixNano int64) *timestamppb.Timestamp {
@@ -119,12 +132,15 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 	return resp
 }
 
-func (s *status) askAll(ctx context.Context) []memberStatus {
+func (s *status) askAll(ctx context.Context) []memberStatus { return s.askAllAt(ctx, 0) }
+
+// askAllAt is askAll for members that should have the log up to index: see standing.Ask.
+func (s *status) askAllAt(ctx context.Context, index uint64) []memberStatus {
 	return askMembers(ctx, s.forNodes(""), func(ctx context.Context, m *clusterpb.Member) (*clusterpb.StatusResponse, error) {
 		if m.GetId() == s.nodeID {
 			return s.forNodes(""), nil
 		}
-		resp, err := s.peers.Status(ctx, m.GetId(), m.GetAddress())
+		resp, err := standing.Ask(ctx, index, func() (*clusterpb.StatusResponse, error) { return s.peers.Status(ctx, m.GetId(), m.GetAddress()) })
 		s.certs.merge(s.node.Store().State(), resp.GetCertificates())
 		s.backups.merge(resp.GetBackupReports())
 		return resp, err
@@ -155,14 +171,15 @@ func askMembers(
 // Members is where every member stands.
 func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 	before := s.node.Store().State() // a node that enters raft while the others are asked must still be listed
-	answers := s.askAll(ctx)
+	answers := s.askAllAt(ctx, before.Index)
 	leader, _ := s.node.Leader()
 	resp := &hexrv1.MembersResponse{Leader: leader, ExpiringCertificates: s.certs.expiring(before), BackupReports: s.backups.reports()}
-	var newest uint64
+	var newest, largestStore uint64
 	for _, a := range answers {
 		newest, resp.Level = max(newest, a.Value.GetApplied()), max(resp.Level, a.Value.GetLevel())
+		largestStore = max(largestStore, a.Value.GetStoreBytes())
 	}
-	answering := uint32(0)
+	current := uint32(0)
 	for _, a := range answers {
 		m := &hexrv1.Member{Id: a.Member.GetId(), Address: a.Member.GetAddress(), Suffrage: "nonvoter", State: "unreachable"}
 		if a.Member.GetVoter() {
@@ -172,16 +189,18 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		if a.Err == nil {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
+			m.DiskMissingBytes = missingSpace(a.Value, largestStore)
 			m.CertificateLacksAddress = a.Value.GetCertificateLacksAddress()
-			if a.Member.GetVoter() && !a.Value.RaftIsDown() {
-				answering++
+			m.CatchingUp = standing.Of(a.Value, a.Err) != standing.Current
+			if a.Member.GetVoter() && !m.CatchingUp {
+				current++
 			}
 		}
 		resp.Members = append(resp.Members, m)
 	}
 	resp.Members = append(resp.Members, joining(before, resp.Members)...)
-	if quorum := resp.Voters/2 + 1; answering > quorum {
-		resp.FailuresBorne = answering - quorum
+	if quorum := resp.Voters/2 + 1; current > quorum {
+		resp.FailuresBorne = current - quorum
 	}
 	return resp
 }

@@ -61,10 +61,15 @@ The exit code is 6 if there is no quorum or the cluster is not initialized. With
 
 // margin says how far the cluster is from losing its quorum.
 func margin(m *hexrv1.MembersResponse) string {
-	if v := health.Of(nil, m); v.TooFewVoters() {
+	v := health.Of(nil, m)
+	if v.TooFewVoters() {
 		return fmt.Sprintf("only %d of %d answer, and %d are needed", v.Answering, v.Voters, v.Majority())
 	}
-	return fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
+	text := fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
+	if v.Behind > 0 {
+		text += fmt.Sprintf(", with %d behind the leader", v.Behind)
+	}
+	return text
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
@@ -99,7 +104,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more health.D
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
 		say("backup", "not known without a quorum: check the backup location")
 	}
-	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
+	say("disk", "%s, %d of %d MiB free at %s", health.DiskState(s), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())
 	say("level", "%s", describeLevel(s, m))
 	return strings.Join(lines, "\n")
@@ -117,7 +122,7 @@ func showMembers(o output, m *hexrv1.MembersResponse) error {
 	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION\tMAX-LEVEL")
 	byID := func(a, b *hexrv1.Member) int { return strings.Compare(a.GetId(), b.GetId()) }
 	for _, n := range slices.SortedFunc(slices.Values(m.GetMembers()), byID) {
-		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion(), n.GetMaxLevel()}
+		reported := []any{n.GetApplied(), n.GetLag(), health.DiskState(n), n.GetVersion(), n.GetMaxLevel()}
 		if !n.Answered() { // a lag of 0 would say that it has caught up
 			reported = []any{"-", "-", "-", "-", "-"}
 		}

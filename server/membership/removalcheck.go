@@ -14,12 +14,14 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/node"
+	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
 // CheckRemoval refuses the removal of a member if the cluster would stop. It returns how many members were removed before. It
 // does not refuse an ID that is no member's; the log does.
 //
-// Raft may still count members that the log has removed. So a majority must answer of the voters that raft has next, and also of
+// Raft may still count members that the log has removed. So a majority must keep up of the voters that raft has next, and also of
 // those that it has in the end.
 func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, err error) {
 	if err := s.Replica.CatchUp(ctx); err != nil {
@@ -34,23 +36,23 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		return removed, noQuorumLeft(id + " is the only voter and cannot be removed: join another node first, or stop this one to shut down the cluster")
 	}
 	next := slices.DeleteFunc(votersOf(st), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
-	down := s.unreachable(ctx, next)
-	return removed, cmp.Or(checkQuorum(id, next, down), checkQuorum(id, inTheEnd, down))
+	unfit := s.unfit(ctx, next)
+	return removed, cmp.Or(checkQuorum(id, next, unfit), checkQuorum(id, inTheEnd, unfit))
 }
 
-// checkQuorum fails unless a majority of the voters that are left without a member is not down.
-func checkQuorum(id string, left []*fsmpb.Server, down []string) error {
+// checkQuorum fails unless a majority of the voters that are left without a member is fit.
+func checkQuorum(id string, left []*fsmpb.Server, unfit map[string]string) error {
 	var missing []string
 	for _, srv := range left {
-		if slices.Contains(down, srv.GetId()) {
-			missing = append(missing, srv.GetId())
+		if why, ok := unfit[srv.GetId()]; ok {
+			missing = append(missing, srv.GetId()+" "+why)
 		}
 	}
 	if quorum := len(left)/2 + 1; len(left)-len(missing) < quorum {
 		return noQuorumLeft(fmt.Sprintf(
-			"removing %s would lose quorum: %d of the %d remaining voters must be up, and %s can't be reached. Start or remove those first; "+
+			"removing %s would lose quorum: %d of the %d remaining voters must be up to date, but %s. Repair or remove those first; "+
 				"if quorum is permanently lost, use `hexrd recover`",
-			id, quorum, len(left), strings.Join(missing, ", ")))
+			id, quorum, len(left), strings.Join(missing, " and ")))
 	}
 	return nil
 }
@@ -60,14 +62,27 @@ func votersOf(st *fsm.State) []*fsmpb.Server {
 	return slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
 }
 
-// unreachable returns the IDs of the servers that raft can't reach now.
-func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
-	for _, a := range cluster.AskAll(ctx, servers, s.askStatus) {
-		if a.Err != nil || a.Value.RaftIsDown() {
-			ids = append(ids, a.Member.GetId())
+// unfit returns the servers that a quorum can't rely on now, by ID and with the reason. Call it after Replica.CatchUp: the entry
+// which that appends exposes a stuck server even in an idle cluster.
+func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) map[string]string {
+	index := s.Store.State().Index
+	if r, ok := s.Replica.(interface{ Status() node.Status }); ok { // the store does not count that entry
+		index = r.Status().LastIndex
+	}
+	others := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
+	answers := cluster.AskAll(ctx, others, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
+		return standing.Ask(ctx, index, func() (*clusterpb.StatusResponse, error) { return s.askStatus(ctx, srv) })
+	})
+	why := map[string]string{}
+	for _, a := range answers {
+		switch standing.Of(a.Value, a.Err) {
+		case standing.Down:
+			why[a.Member.GetId()] = "can't be reached"
+		case standing.Behind:
+			why[a.Member.GetId()] = "is behind the leader"
 		}
 	}
-	return ids
+	return why
 }
 
 // askStatus asks a server for its status. This node itself counts as having answered, with no status.

@@ -13,7 +13,7 @@ import (
 // member, or if that member still answers. The rules then refuse to replace it.
 //
 // It fails while the quorum needs the old disk. A join locks that disk out at once, while raft still counts it as a voter. So the
-// other voters that answer must be a majority of all voters. Otherwise the cluster could not even commit the old disk's removal.
+// other voters that keep up must be a majority of all voters. Otherwise the cluster could not even commit the old disk's removal.
 func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []byte, err error) {
 	inRaft := slices.ContainsFunc(s.Replica.Servers(), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
 	if !inRaft && !s.Store.State().IsMember(id) { // raft counts a removed member for a moment longer
@@ -28,8 +28,8 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 		return nil, nil
 	}
 	others, _ := st.Without(id)
-	if len(others)-len(s.unreachable(ctx, others)) <= len(votersOf(st))/2 {
-		return nil, refusal.NotYet.With("quorum still depends on the old disk of " + id + ": check `hexrd members`, and start the nodes that are down")
+	if len(others)-len(s.unfit(ctx, others)) <= len(votersOf(st))/2 {
+		return nil, refusal.NotYet.With("quorum still depends on the old disk of " + id + ": check `hexrd status`, and repair the nodes that are down or behind")
 	}
 	return old.GetAuditKey(), nil
 }

@@ -68,6 +68,9 @@ func (n nodeView) State() string {
 	return n.GetRole()
 }
 
+// DiskState is the state of the node's disk, as `hexrd status` shows it.
+func (n nodeView) DiskState() string { return health.DiskState(n) }
+
 func (s *Server) showCluster(w http.ResponseWriter, r *http.Request) {
 	view := s.cluster(r.Context())
 	if s.probe != nil {
@@ -231,18 +234,20 @@ func (c *clusterView) Headline() string {
 		return q.Leader + " is the leader. This is a single node: if it fails, the cluster is unavailable."
 	case q.Voters == 0:
 		return fmt.Sprintf("%s is the leader. %d of %d nodes answer.", q.Leader, c.Up, len(c.Nodes))
+	case q.Behind > 0:
+		return fmt.Sprintf("%s is the leader. Only %d of %d %s can keep up, and a quorum needs %d.", q.Leader, q.Answering-q.Behind, q.Voters, voters, q.Majority())
 	case q.Voters == q.Majority():
 		return fmt.Sprintf("%s is the leader. %d of %d %s answer, and the cluster cannot tolerate a failure.", q.Leader, q.Answering, q.Voters, voters)
 	}
 	return fmt.Sprintf("%s is the leader. %d of %d %s answer, and %d are enough.", q.Leader, q.Answering, q.Voters, voters, q.Majority())
 }
 
-// Health is good, or warn where a node is missing, or bad where the cluster does not answer.
+// Health is good, or warn where a node is missing or behind, or bad where the cluster does not answer.
 func (c *clusterView) Health() string {
 	switch {
 	case !c.Quorum.HasQuorum():
 		return "bad"
-	case c.Up < len(c.Nodes) || c.Quorum.Answering < c.Quorum.Voters:
+	case slices.ContainsFunc(c.Nodes, func(n nodeView) bool { return !n.GetReady() }), c.Quorum.Answering-c.Quorum.Behind < c.Quorum.Voters:
 		return "warn"
 	}
 	return "good"

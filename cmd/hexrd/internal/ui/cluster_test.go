@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -32,6 +33,14 @@ func TestNonVoterIsNotPartOfTheQuorum(t *testing.T) {
 		if view.Health() != "warn" || !strings.Contains(view.Headline(), "n1 is the leader") {
 			t.Errorf("%s sees %s: %s", id, view.Health(), view.Headline())
 		}
+	}
+}
+
+func TestPageWithAStuckVoter(t *testing.T) {
+	t.Parallel()
+	view := clusterView{Quorum: health.Verdict{Leader: "n1", Voters: 3, Answering: 3, Behind: 1}}
+	if view.Health() != "warn" || !strings.Contains(view.Headline(), "Only 2 of 3 voters can keep up") {
+		t.Error(view.Health(), view.Headline())
 	}
 }
 

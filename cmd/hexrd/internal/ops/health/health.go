@@ -14,6 +14,7 @@ type Verdict struct {
 	Leader    string // empty: there is none
 	Voters    uint32 // 0: unknown
 	Answering uint32 // how many of the voters answer
+	Behind    uint32 // how many of those are catching up or stuck
 }
 
 // Of judges a cluster by one node's status and the list of members. m is nil if the caller has no such list: only
@@ -26,6 +27,9 @@ func Of(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) Verdict {
 		}
 		if n.GetSuffrage() == "voter" && n.Answered() {
 			v.Answering++
+			if n.GetCatchingUp() {
+				v.Behind++
+			}
 		}
 	}
 	return v
@@ -40,6 +44,9 @@ func (v Verdict) TooFewVoters() bool { return v.Voters > 0 && v.Answering < v.Ma
 // HasQuorum reports whether there is a leader and a majority of the voters answers. A leader takes a moment to notice
 // that it is alone, so having one is enough only if the voters are unknown.
 func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() }
+
+// MayStall reports whether the quorum depends on a voter that is behind.
+func (v Verdict) MayStall() bool { return v.Behind > 0 && v.Answering-v.Behind < v.Majority() }
 
 // Details are what a caller knows besides the status and the members.
 type Details struct {
@@ -58,6 +65,8 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
 	case s.GetLeader() == "":
 		found = append(found, s.GetNode()+" has no contact with the leader: if this persists, check its --advertise and the firewall")
+	case Of(s, m).MayStall():
+		found = append(found, "the quorum depends on a voter that is behind, so reads may fail until it catches up")
 	}
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())
@@ -74,10 +83,11 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
-		case n.GetDisk() != "ok":
-			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
+		case n.GetCatchingUp() && quorum: // without one, no node can catch up
+			found = append(found, n.GetId()+" is behind the leader, so it can't make up for a failed node: if its lag does not shrink, check its log, disk and network")
 		}
 	}
+	found = append(found, diskProblems(s, m)...)
 	found = append(found, certificateProblems(s, m)...)
 	if quorum && m != nil && !more.Dev { // without a quorum this node may have missed backups, and without m their schedule is unknown
 		found = append(found, backupProblems(s, m.GetBackupReports())...)

@@ -27,6 +27,35 @@ func TestStatusNamesIssuersWhoseLoginsWillFail(t *testing.T) {
 	}
 }
 
+// TestVoterBehindIsAWarning: it is no lost quorum, for which `hexrd status` has an exit code.
+func TestVoterBehindIsAWarning(t *testing.T) {
+	t.Parallel()
+	for n2, mayStall := range map[string]bool{"follower": false, "unreachable": true} {
+		s, m := &hexrv1.StatusResponse{Leader: "n1"}, &hexrv1.MembersResponse{Voters: 3, Members: []*hexrv1.Member{
+			{Id: "n1", Suffrage: "voter", State: "leader", Disk: "ok"},
+			{Id: "n2", Suffrage: "voter", State: n2, Disk: "ok"},
+			{Id: "n3", Suffrage: "voter", State: "follower", Disk: "ok", CatchingUp: true},
+		}}
+		out := strings.Join(Problems(s, m, Details{}), "\n")
+		if !Of(s, m).HasQuorum() || !strings.Contains(out, "n3 is behind") || strings.Contains(out, "reads may fail") != mayStall {
+			t.Errorf("n2 is %s: %+v: %s", n2, Of(s, m), out)
+		}
+	}
+}
+
+func TestStatusSaysHowMuchSpaceIsMissing(t *testing.T) {
+	t.Parallel()
+	s := &hexrv1.StatusResponse{Node: "n1", Leader: "n1", Disk: "ok", DiskMissingBytes: 1}
+	for want, m := range map[string]*hexrv1.MembersResponse{
+		"needs 1 MiB more":  nil,
+		"needs 30 MiB more": {Members: []*hexrv1.Member{{Id: "n3", CatchingUp: true, Disk: "ok", DiskMissingBytes: 30 << 20}}},
+	} {
+		if out := strings.Join(Problems(s, m, Details{}), "\n"); !strings.Contains(out, want) {
+			t.Errorf("want %q, got %q", want, out)
+		}
+	}
+}
+
 func TestStatusNamesExpiredCertificates(t *testing.T) {
 	t.Parallel()
 	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: "ID", ExpiresAt: ago(time.Hour)}}}
