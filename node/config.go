@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"net"
 	"time"
 
@@ -60,6 +61,9 @@ type Config struct {
 	// Refuse, if not nil, is called on the leader before an access enters the log. Any outcome but 0 refuses that one access, without
 	// an audit row.
 	Refuse func(*fsmpb.Access) fsmpb.Outcome
+	// SpareBytes returns how much more the disk can hold before it is low on space, or a negative number once it is. That bounds the
+	// log entries that stay for other members. nil: the disk sets no bound.
+	SpareBytes func() int64
 
 	Timers Timers
 	Limits Limits
@@ -88,7 +92,7 @@ type Timers struct {
 type Limits struct {
 	SnapshotEntries  uint64        // log entries between two snapshots; 8192
 	SnapshotInterval time.Duration // how often raft looks whether there are so many; 30 s
-	TrailingEntries  uint64        // log entries that stay when a snapshot is taken; 10240
+	TrailingEntries  uint64        // log entries that stay at least when a snapshot is taken; 10240. Below 1000, none stay for absent members
 	IdleInterval     time.Duration // how long the cluster's time may stand still; 30 s
 }
 
@@ -113,6 +117,9 @@ func (c Config) withDefaults() Config {
 	or(&c.Limits.IdleInterval, 30*time.Second)
 	if c.Now == nil {
 		c.Now = fault.Now
+	}
+	if c.SpareBytes == nil {
+		c.SpareBytes = func() int64 { return math.MaxInt64 }
 	}
 	if c.OnStep == nil {
 		c.OnStep = func(string) {}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,7 +37,9 @@ type group struct {
 
 	joinedAfter uint64
 	auditKey    []byte
-	receives    func() // is called while a node receives a snapshot; nil: nothing is
+	receives    func()                 // is called while a node receives a snapshot; nil: nothing is
+	spare       func() int64           // Config.SpareBytes
+	free        atomic.Pointer[uint64] // PeerStatus.FreeBytes
 
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
@@ -103,7 +106,7 @@ func (g *group) config(id string, joining bool) Config {
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
 		Stream: w, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
-		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
+		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse, SpareBytes: g.spare,
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}
 	c.Timers.LateAnswer = g.late
@@ -170,6 +173,13 @@ func (g *group) stop(id string) {
 	if n != nil {
 		_ = n.Close()
 	}
+}
+
+// countSnapshots counts the snapshots that are sent to the nodes that start from now on.
+func (g *group) countSnapshots() *atomic.Int64 {
+	var received atomic.Int64
+	g.receives = func() { received.Add(1) }
+	return &received
 }
 
 // three makes a group of three voters.

@@ -90,9 +90,8 @@ func (m *members) otherVoters() (others []*fsmpb.Server, majority int) {
 	return others, voters/2 + 1
 }
 
-// AddNonvoter adds a node that gets the log and does not vote. A member of that
-// ID at that address is left as it is; at another it is refused.
-func (m *members) AddNonvoter(ctx context.Context, id, addr string) error {
+// addNonvoter changes the configuration for Node.AddNonvoter.
+func (m *members) addNonvoter(ctx context.Context, id, addr string) error {
 	r, err := m.asLeader()
 	if err != nil {
 		return err

@@ -168,6 +168,9 @@ func (n *Node) connectParts() {
 		cfg: n.cfg, tasks: n.tasks, members: n.members, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine,
 		leaderContext: &n.follower.leader, restart: make(chan *raft.SnapshotMeta, 1),
 	}
+	n.runner.keeper = logKeeper{
+		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, snapshots: n.snapshots, takeSnapshot: n.runner.takeSnapshot,
+	}
 	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store}
 	n.machine.restored = n.runner.restored
 	n.snapshots.damaged = n.replaceSnapshot
@@ -228,7 +231,7 @@ func (n *Node) takePart() error {
 	eraser := eraser{store: n.store, takeSnapshot: n.runner.takeSnapshot, interval: n.cfg.Limits.IdleInterval / 2, log: n.cfg.Logger}
 	for _, task := range []func(context.Context){
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run, n.catchUp.run,
-		expiry.runScopeIndex, func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
+		expiry.runScopeIndex, n.runner.keeper.run, func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)
 	}

@@ -62,14 +62,13 @@ func TestFollowerComesBackBySnapshot(t *testing.T) {
 			t.Fatalf("snapshot of %s: %v", id, err)
 		}
 	}
+	received := g.countSnapshots()
 	g.start(away, false, false)
 	leader := g.leader()
 	g.until("the follower to catch up", func() bool {
 		return g.node(away).Store().State().Index >= leader.Store().State().Index
 	})
-	metas, err := g.node(away).snapshots.List()
-	g.must(err)
-	if len(metas) == 0 {
+	if received.Load() == 0 {
 		t.Fatal("it caught up without a snapshot: the test shows nothing")
 	}
 	g.must(g.get(g.node(away), "k49"))

@@ -44,11 +44,12 @@ func TestFollowerNeedsNoSnapshot(t *testing.T) {
 	g := newGroup(t)
 	leader, follower := leaderAndFollower(g)
 	req, data := newestSnapshot(g, leader)
+	before := follower.snapshots.made.Load()
 	var resp raft.InstallSnapshotResponse
 	if err := leader.raft.Load().Transport.InstallSnapshot("n2", raft.ServerAddress(g.addrs["n2"]), req, &resp, data); err != nil || !resp.Success {
 		t.Errorf("the leader will send it again: %v", err)
 	}
-	if follower.snapshots.made.Load() != 0 {
+	if follower.snapshots.made.Load() != before {
 		t.Error("the snapshot was sent")
 	}
 }

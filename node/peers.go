@@ -19,6 +19,7 @@ type PeerStatus struct {
 	LastIndex           uint64 // of its log
 	MarkIndex, MarkTerm uint64 // the highest mark of the asking node that it knows; 0: none
 	Members             []*fsmpb.Server
+	FreeBytes           *uint64 // on its disk; nil: unknown
 }
 
 // peers asks other nodes.

@@ -23,6 +23,7 @@ type raftRunner struct {
 	machine       *machine
 	streams       *raftfix.Streams
 	leaderContext *leaderContext
+	keeper        logKeeper
 	restart       chan *raft.SnapshotMeta // a snapshot has replaced the store, and raft must start again
 }
 
@@ -60,6 +61,7 @@ func (s *raftRunner) newRaft() (i *raftfix.Instance, err error) {
 	}()
 	return raftfix.Start(raftfix.Config{
 		Raft: *c, FSM: s.machine, Log: s.raftLog, Snapshots: s.snapshots, Streams: s.streams, Logger: s.cfg.Logger,
+		FirstKept: s.keeper.firstKept, LacksRoom: s.lacksRoom,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -116,7 +117,9 @@ func (k *sink) Cancel() error {
 	k.closed = true
 	if k.pipe != nil {
 		_ = k.pipe.CloseWithError(errArchive)
-		if err := <-k.result; err != nil {
+		if err := <-k.result; errors.Is(err, syscall.ENOSPC) {
+			k.s.log.Warn("the leader's snapshot does not fit on the data disk; grow the disk or free some space")
+		} else if err != nil {
 			k.s.log.Debug("discarding a partially received snapshot")
 		}
 	}

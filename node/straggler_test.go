@@ -117,11 +117,11 @@ func TestRequestIDsOutlive(t *testing.T) {
 	for _, n := range g.nodes {
 		g.must(n.raft.Load().Snapshot().Error())
 	}
+	received := g.countSnapshots()
 	g.start(away, false, false)
 	g.until("the follower to come back", func() bool { return g.node(away).Store().State().Index >= first.Store().State().Index })
-	metas, err := g.node(away).snapshots.List()
-	if err != nil || len(metas) == 0 {
-		t.Fatal("it came back without a snapshot: the test shows nothing", err)
+	if received.Load() == 0 {
+		t.Fatal("it came back without a snapshot: the test shows nothing")
 	}
 	g.until("it to lead", func() bool {
 		_ = g.leader().Transfer(t.Context(), away)

@@ -74,7 +74,7 @@ type Config struct {
 // Zero fields mean the defaults of package node.
 type Snapshots struct {
 	Entries  uint64        // log entries since the last one
-	Trailing uint64        // entries kept behind one, for followers that lag
+	Trailing uint64        // entries kept at least behind one, for followers that lag
 	Interval time.Duration // between looks at whether one is due
 }
 

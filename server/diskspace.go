@@ -1,6 +1,10 @@
 package server
 
-import "golang.org/x/sys/unix"
+import (
+	"math"
+
+	"golang.org/x/sys/unix"
+)
 
 // space is how much room a disk has left. As disks fill up, the leader refuses more and more
 // operations, so that what makes room still works on a disk that is nearly full.
@@ -41,6 +45,14 @@ func (s space) after(free, total uint64) space {
 		}
 	}
 	return next
+}
+
+// spareBytes is how much more a disk can hold before it is low; negative once it is. A disk of unknown size sets no bound.
+func spareBytes(free, total uint64) int64 {
+	if total == 0 {
+		return math.MaxInt64
+	}
+	return int64(min(free, math.MaxInt64)) - int64(diskMarks[spaceLow]*float64(min(total, countedDisk))/100)
 }
 
 // diskSpace is what the file system of dir has for this process, and its size,

@@ -37,7 +37,7 @@ func (f nodePeers) Status(ctx context.Context, id, addr string) (node.PeerStatus
 	}
 	s := node.PeerStatus{
 		ID: status.GetId(), Time: status.GetNodeTime(), Applied: status.GetApplied(), LastIndex: status.GetLastIndex(),
-		MarkIndex: status.GetMark(), MarkTerm: status.GetMarkTerm(), CatchingUp: status.GetCatchingUp(),
+		MarkIndex: status.GetMark(), MarkTerm: status.GetMarkTerm(), CatchingUp: status.GetCatchingUp(), FreeBytes: status.DiskFreeBytes,
 	}
 	for _, m := range status.GetMembers() {
 		s.Members = append(s.Members, &fsmpb.Server{Id: m.GetId(), Address: m.GetAddress(), Voter: m.GetVoter()})

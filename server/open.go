@@ -191,7 +191,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
 		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
-		Refuse: s.disk.refuse, OnStep: s.start.enter,
+		Refuse: s.disk.refuse, OnStep: s.start.enter, SpareBytes: func() int64 { return spareBytes(diskSpace(s.cfg.DataDir)) },
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,
 		},

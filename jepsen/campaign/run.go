@@ -135,7 +135,8 @@ func (r *run) open(ctx context.Context) error {
 }
 
 // snapshots returns node flags for frequent snapshots and a short trailing log, so that a node that was away needs a
-// snapshot. The suite's own disks are slow, and a follower lags further on them, so the log is longer there.
+// snapshot. The suite's own disks are slow, and a follower lags further on them, so the log is longer there. From 1,000
+// trailing entries on, nodes would keep what an absent one needs.
 func snapshots(slowDisks bool) []string {
 	trailing := "16"
 	if slowDisks {

@@ -12,8 +12,10 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -172,6 +174,15 @@ func (l *Log) SetTerm(term uint64) error { return l.SetUint64(keyTerm, term) }
 
 // ResealVote seals term and vote with the active storage key, where another one sealed them.
 func (l *Log) ResealVote() error { return l.votes.reseal() }
+
+// SegmentSize is the disk space that each of the log's files takes from its creation on, in bytes. It is raft-wal's default.
+const SegmentSize = 64 << 20
+
+// Segments returns the index at which each of the log's files begins, in ascending order. It includes those that wait to be removed.
+func (l *Log) Segments() ([]uint64, error) {
+	byID, err := l.disk.segments.List()
+	return slices.Sorted(maps.Values(byID)), err
+}
 
 // Writes counts the writes to the log since it was opened. Each waits for at least one sync.
 func (l *Log) Writes() uint64 { return l.disk.writes.Load() }

@@ -31,7 +31,7 @@ func newReplicator(t *testing.T) *replicator {
 	}
 	r.transport = transport{
 		NetworkTransport: loopbackTransport(t), stream: raftTCP{},
-		holdLog: func(uint64) func() { return func() {} },
+		transfers: newTransfers(), lacksRoom: func(string, string, int64) bool { return false },
 		addressOf: func(id raft.ServerID, term uint64) raft.ServerAddress {
 			if r.looks.Add(1) == 4 {
 				close(r.retried)

@@ -20,12 +20,18 @@ type Config struct {
 	Snapshots raft.SnapshotStore
 	Streams   *Streams
 	Logger    *slog.Logger
+	// FirstKept returns the entry at which a compaction of the log must stop.
+	FirstKept func() uint64
+	// LacksRoom reports whether a snapshot of that size is known not to fit on a follower's disk.
+	LacksRoom func(id, addr string, size int64) bool
 }
 
 // Instance is one run of raft. Raft is shut down and started again after some snapshots.
 type Instance struct {
 	*raft.Raft
 	Transport raft.Transport // the one that raft calls other nodes with
+	// FirstInTransfer returns the first entry that a snapshot transfer in progress needs, or math.MaxUint64.
+	FirstInTransfer func() uint64
 
 	leaderChanges chan raft.Observation
 	lastCandidate atomic.Pointer[raft.RequestVoteRequest] // who asked for this node's vote last
@@ -55,13 +61,13 @@ func Start(c Config) (i *Instance, err error) {
 	addressOf := func(id raft.ServerID, term uint64) raft.ServerAddress {
 		return followerAddress(started.Load(), id, term)
 	}
-	t := transport{network, stream, addressOf, c.Log.Hold}
-	r, err := raft.NewRaft(&c.Raft, c.FSM, logAfterSnapshot{c.Log, c.Snapshots}, c.Log, c.Snapshots, t)
+	t := transport{network, stream, addressOf, c.LacksRoom, newTransfers()}
+	r, err := raft.NewRaft(&c.Raft, c.FSM, keptLog{logAfterSnapshot{c.Log, c.Snapshots}, c.FirstKept}, c.Log, c.Snapshots, t)
 	if err != nil {
 		return nil, err
 	}
 	started.Store(r)
-	i = &Instance{Raft: r, Transport: t, leaderChanges: make(chan raft.Observation, 16)}
+	i = &Instance{Raft: r, Transport: t, FirstInTransfer: t.firstInTransfer, leaderChanges: make(chan raft.Observation, 16)}
 	r.RegisterObserver(raft.NewObserver(i.leaderChanges, false, i.filter))
 	return i, nil
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -27,7 +26,8 @@ type transport struct {
 	stream raft.StreamLayer
 	// addressOf returns where this node replicates to a follower. It is empty unless this node leads in that term and has that follower.
 	addressOf func(id raft.ServerID, term uint64) raft.ServerAddress
-	holdLog   func(index uint64) (release func()) // raftlog.Log.Hold
+	lacksRoom func(id, addr string, size int64) bool // as in Config
+	transfers *transfers
 }
 
 // SetHeartbeatHandler does not install the handler. Raft answers heartbeats on the
@@ -59,8 +59,14 @@ func (t transport) AppendEntries(
 	if isHeartbeat(args) {
 		return err
 	}
+	if err != nil || !resp.Success {
+		t.transfers.stall(id)
+	}
 	if err != nil && t.awaitFollower(id, target, args.Term) {
 		err = retryStaleConns(send)
+	}
+	if err == nil && resp.Success {
+		t.transfers.advance(id, args)
 	}
 	// After an answer raft reads the follower's record without its lock, and a new address rewrites that record. After an
 	// error it takes the lock, and sends the entries again.
@@ -79,10 +85,12 @@ func (t transport) AppendEntries(
 func (t transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	t.transfers.begin(id, args)
 	probe := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
 	var has raft.AppendEntriesResponse
 	err := retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), probe, &has) })
 	if err != nil {
+		t.transfers.stall(id)
 		if c, ok := data.(io.Closer); ok {
 			err = errors.Join(err, c.Close())
 		}
@@ -93,35 +101,22 @@ func (t transport) InstallSnapshot(
 		resp.Term, resp.Success = has.Term, true
 		return nil
 	}
-	return t.holdingLog(args.LastLogIndex, func() error {
-		snapshot := bufio.NewReader(data)
-		if _, err := snapshot.Peek(1); err != nil {
-			return err
-		}
-		return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
-	})
-}
-
-const (
-	// minCatchUp is the least time that a follower gets to fetch the entries after a snapshot. It may have to restart its raft first.
-	minCatchUp = 2 * time.Second
-	// maxHold bounds what a follower that hangs costs the leader's disk. Raft would wait hours for the answer to a large snapshot.
-	maxHold = 10 * time.Minute
-)
-
-// holdingLog keeps the entries after a snapshot while send runs, and then for as long again, up to maxHold in all. The follower
-// needs them next. A busy leader would otherwise drop them meanwhile, and send snapshot after snapshot.
-func (t transport) holdingLog(index uint64, send func() error) error {
-	release, begin := sync.OnceFunc(t.holdLog(index)), time.Now()
-	timer := time.AfterFunc(maxHold, release)
-	if err := send(); err != nil {
-		timer.Reset(0)
-		return err
+	if t.lacksRoom(string(id), string(target), args.Size) {
+		t.transfers.stall(id)
+		return errNoRoom
 	}
-	took := time.Since(begin)
-	timer.Reset(min(max(took, minCatchUp), maxHold-took))
-	return nil
+	snapshot := bufio.NewReader(data)
+	if _, err = snapshot.Peek(1); err == nil {
+		err = t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
+	}
+	if err != nil || !resp.Success {
+		t.transfers.stall(id)
+	}
+	return err
 }
+
+// errNoRoom makes raft back off, as any error does: it waits twice as long each time, up to 10 s.
+var errNoRoom = errors.New("the snapshot does not fit on the follower's disk")
 
 // EncodePeer names the sender of a request by ID and address. Raft remembers by that name whom it has voted for. With the address
 // alone, two candidates at one address would both get its vote.

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -122,15 +121,4 @@ func TestPlaceholderIsNotSent(t *testing.T) {
 	if err := (transport{}).AppendEntries("n2", "n2:7443", args, &raft.AppendEntriesResponse{}); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Fatal(err)
 	}
-}
-
-// TestHungFollowerHoldsNoLog: it has taken a snapshot, and never answers.
-func TestHungFollowerHoldsNoLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		released := make(chan struct{})
-		leader := transport{holdLog: func(uint64) func() { return func() { close(released) } }}
-		if err := leader.holdingLog(7, func() error { <-released; return nil }); err != nil {
-			t.Fatal(err)
-		}
-	})
 }

@@ -1,0 +1,123 @@
+package node
+
+import (
+	"math"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/node/raftlog"
+)
+
+// outrun appends more than the trailing entries, and lets the running nodes compact their logs.
+func (g *group) outrun() {
+	g.t.Helper()
+	g.changed("append entries", func(leader *Node) error {
+		var last raft.Future
+		for range g.limit.TrailingEntries + 100 {
+			last = leader.raft.Load().Barrier(0)
+		}
+		return last.Error()
+	})
+	g.must(g.put(g.leader(), "k"))
+	index := g.leader().Store().State().Index
+	for _, n := range g.nodes {
+		g.must(n.Store().WaitApplied(g.t.Context(), index))
+		g.must(n.runner.takeSnapshot(g.t.Context()))
+	}
+}
+
+// TestAbsentMemberNeedsNoSnapshot: it catches up from a voter that did not lead when it left, and has restarted since.
+func TestAbsentMemberNeedsNoSnapshot(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond})
+	g.must(g.put(g.node("n3"), "k"))
+	g.agree()
+	left := g.node("n3").Status().LastIndex
+	g.stop("n3")
+	g.outrun()
+	g.stop("n2")
+	n2 := g.start("n2", false, false)
+	<-n2.Started()
+	g.until("n2 to lead", func() bool {
+		_ = g.leader().Transfer(t.Context(), "n2")
+		return n2.Leads()
+	})
+	g.must(g.put(n2, "k"))
+	g.must(n2.runner.takeSnapshot(t.Context()))
+
+	received := g.countSnapshots()
+	g.start("n3", false, false)
+	g.agree()
+	if received.Load() > 0 {
+		t.Error("it got a snapshot")
+	}
+	for _, n := range g.nodes {
+		g.must(g.get(n, "k")) // which reports its mark
+	}
+	g.until("the entries to be dropped", func() bool { return g.node("n1").Status().FirstIndex > left && n2.Status().FirstIndex > left })
+}
+
+// TestKeptEntriesAreDropped: a quiet node drops them when its disk runs short, and when their member is removed.
+func TestKeptEntriesAreDropped(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	var spare atomic.Int64
+	spare.Store(maxKeptBytes)
+	g.limit, g.spare = Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond}, spare.Load
+	leader := g.start("n1", true, false)
+	g.start("n2", false, true)
+	g.admit("n2")
+	g.stop("n2")
+	left := leader.Status().LastIndex
+	var segments []uint64
+	for len(segments) < 2 {
+		large := putOf("large")
+		large.GetPut().Sealed = make([]byte, 1<<20)
+		asAgent(large)
+		result, err := g.decide(leader, large)
+		if err != nil || result.GetOutcome() == fsmpb.Outcome_OUTCOME_INVALID {
+			t.Fatal(result, err)
+		}
+		segments, err = leader.raftLog.Segments()
+		g.must(err)
+	}
+	g.outrun()
+	if first := leader.Status().FirstIndex; first > left {
+		t.Fatalf("the log begins at %d, and the member left at %d", first, left)
+	}
+	spare.Store(0)
+	g.until("the full segment to be dropped", func() bool { return leader.Status().FirstIndex == segments[1] })
+	g.must(leader.RemoveServer(t.Context(), "n2"))
+	g.until("the rest to be dropped", func() bool { return leader.Status().FirstIndex > segments[1] })
+}
+
+func TestKeptEntriesAreBounded(t *testing.T) {
+	t.Parallel()
+	const none, plenty = math.MaxUint64, math.MaxInt64
+	var segments []uint64 // 2 GiB, which begin at 100, 200, ... 3200
+	for i := range uint64(32) {
+		segments = append(segments, 100*(i+1))
+	}
+	for name, c := range map[string]struct {
+		mark, transfer uint64
+		spare          int64
+		want           uint64
+	}{
+		"nobody needs any":          {none, none, plenty, none},
+		"a short absence":           {2050, none, plenty, 2050},
+		"a long absence":            {150, none, plenty, 1700},
+		"a long transfer":           {0, 250, plenty, 250},
+		"an absence and a transfer": {2050, 3000, plenty, 2050},
+		"a transfer, a short disk":  {0, 250, 8 * raftlog.SegmentSize, 1300},
+		"an absence, a low disk":    {2050, none, -24 * raftlog.SegmentSize, 2900},
+		"a full disk":               {0, 250, -64 * raftlog.SegmentSize, 3200},
+	} {
+		if got := firstAffordable(c.mark, c.transfer, segments, c.spare); got != c.want {
+			t.Errorf("%s: entries stay from %d on, want %d", name, got, c.want)
+		}
+	}
+}
