@@ -1,0 +1,54 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// TestNodesJoinAcrossVersions: under load, a current node joins a released leader, and a released node joins a current leader.
+func TestNodesJoinAcrossVersions(t *testing.T) {
+	t.Parallel()
+	c, nodes := startReleased(t, 1)
+	joinAndLead(c, nodes, current(t), released(t))
+}
+
+func TestReleasedNodeJoinsANewCluster(t *testing.T) {
+	t.Parallel()
+	if releasedLevel(t) < int(fsm.MaxLevel()) {
+		t.Skip("a new cluster has a feature level that this release lacks")
+	}
+	first := newNode(t, testcluster.NewAuthority(t), "n1")
+	first.launch(current(t))
+	first.await("n1 to listen", func() bool { return strings.Contains(first.output(), "hexrd init") })
+	c := clusterOf(first)
+	c.run(current(t), operator, "init", "--addr", first.addr)
+	first.await("n1 to be ready", first.ready)
+	joinAndLead(c, []*node{first}, released(t))
+}
+
+// joinAndLead adds a node for each program under load, and makes it the leader before the next one joins.
+func joinAndLead(c cluster, nodes []*node, programs ...string) {
+	t, load := c.t, startLoad(c)
+	for _, program := range programs {
+		load.progress(5)
+		n := invite(c, nodes[0].ca, fmt.Sprint("n", len(nodes)+1))
+		n.start(program)
+		nodes = append(nodes, n)
+		c = clusterOf(nodes...)
+		op := c.client(operator)
+		testcluster.Until(t, n.id+" to vote", func() bool {
+			members, err := op.Members(t.Context())
+			return err == nil && int(members.GetVoters()) == len(nodes)
+		})
+		c.lead(n)
+	}
+	load.progress(5)
+	load.c = c
+	load.verify()
+}
