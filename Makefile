@@ -318,6 +318,10 @@ bench-streams: bench-tables ## Measure the memory of 200 brokered streams with l
 bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json
 
+.PHONY: bench-catchup
+bench-catchup: bench-tables ## Measure a follower's return after 100,000 missed entries, into docs/performance.md
+	$(TOOLS)/bench-tables catchup --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-catchup.json
+
 .PHONY: bench-disk
 bench-disk: bench-tables ## Measure disk use over simulated weeks with an archived audit, into docs/performance.md
 	$(GO) build -tags hexrdfault -o $(TOOLS)/hexrd-faulty ./cmd/hexrd

@@ -1,6 +1,6 @@
 // Command tables measures the tables of docs/performance.md, each on a cluster of its own,
 // beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd`, `make bench-broker`,
-// `make bench-release`, `make bench-start`, `make bench-failover` and `make bench-growth` run it.
+// `make bench-release`, `make bench-start`, `make bench-failover`, `make bench-catchup` and `make bench-growth` run it.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() {
 	defer stop()
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
-		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand())
+		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newCatchUpCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)
