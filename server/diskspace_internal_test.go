@@ -137,3 +137,23 @@ func TestSilentVotersFillNoDisk(t *testing.T) {
 		t.Errorf("what they said last is forgotten: %v", d.voters)
 	}
 }
+
+func TestStuckVoterIsNoSuccessor(t *testing.T) {
+	d := diskWatch{voters: map[string]space{}}
+	_, roomiest := d.votersSpace("n1", spaceLow, []memberStatus{
+		{Member: &clusterpb.Member{Id: "n2", Voter: true}, Value: &clusterpb.StatusResponse{Role: "follower", CatchingUp: true}},
+		{Member: &clusterpb.Member{Id: "n3", Voter: true}, Value: &clusterpb.StatusResponse{Role: "follower", Disk: uint32(spaceWarning)}},
+	})
+	if roomiest != "n3" {
+		t.Errorf("leadership would go to %q", roomiest)
+	}
+}
+
+func TestSpareBytesEndWhereTheDiskIsLow(t *testing.T) {
+	for _, total := range []uint64{10 << 30, 10 * countedDisk} {
+		mark := uint64(-spareBytes(0, total))
+		if spareBytes(mark+1, total) != 1 || spaceOK.after(mark, total) != spaceWarning || spaceOK.after(mark-1, total) != spaceLow {
+			t.Errorf("a disk of %d bytes has none to spare at %d", total, mark)
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
 const diskInterval = time.Second
@@ -79,7 +81,7 @@ func (d *diskWatch) look() space {
 	return now
 }
 
-// votersSpace is the states of the voters' disks, and the ID of one that answers and has more
+// votersSpace is the states of the voters' disks, and the ID of one that keeps up and has more
 // room than this node.
 func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) (states []space, roomiest string) {
 	best := own
@@ -96,7 +98,7 @@ func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) 
 		}
 		// A voter that has never reported counts as having room. Otherwise a leader that has just started would refuse puts.
 		state := d.voters[id]
-		if state < best && a.Err == nil {
+		if state < best && standing.Of(a.Value, a.Err) == standing.Current {
 			best, roomiest = state, id
 		}
 		states = append(states, state)
