@@ -24,6 +24,9 @@ func (c Changes) leave(ctx context.Context) error {
 	}
 	if !c.Store.State().Member(c.NodeID).GetRemoved() {
 		err := c.Record(ctx, c.NodeID, &fsmpb.Access{Op: &fsmpb.Access_MemberLeave{MemberLeave: &fsmpb.MemberLeave{Removed: removed}}})
+		if err != nil && ctx.Err() != nil { // Record waits for this node's store
+			return fmt.Errorf("this node may be behind the leader: run `hexrd members remove %s` as an operator instead: %w", c.NodeID, err)
+		}
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,10 @@ package membership_test
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
@@ -30,6 +33,24 @@ func (leaderOf) CheckRemoval(context.Context, string, string, string) (uint64, e
 
 func (l leaderOf) Change(context.Context, string, string, *clusterpb.ChangeRequest) error {
 	return l.change()
+}
+
+func TestLeaveOfAStuckNodeSaysWhatWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := leaving{state: &fsm.State{}}
+		self := membership.Changes{Config: membership.Config{
+			Store: r, Replica: r, Local: membership.Local{NodeID: "n1", Peers: leaderOf{}},
+			Record: func(ctx context.Context, _ string, _ *fsmpb.Access) error {
+				<-ctx.Done()
+				return ctx.Err()
+			},
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := self.Leave(ctx); err == nil || !strings.Contains(err.Error(), "`hexrd members remove n1`") {
+			t.Error(err)
+		}
+	})
 }
 
 // TestLeaveGoesOn: the log says that a node left, and raft did not forget it then. The node can't say so in the log a second
