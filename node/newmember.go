@@ -13,7 +13,7 @@ import (
 // starts from an old state gains on the leader only slowly.
 func (n *Node) AddNonvoter(ctx context.Context, id, addr string) error {
 	if n.Leads() && n.find(id) == nil {
-		if err := n.snapshotForNewMember(ctx); err != nil {
+		if err := n.snapshotForNewMember(ctx, id, addr); err != nil {
 			n.cfg.Logger.Warn("could not take a snapshot for a new member; it will take longer to catch up", "member", id, "error", err)
 		}
 		if n.store.State().Member(id).GetRemoved() { // a snapshot may take seconds
@@ -24,12 +24,15 @@ func (n *Node) AddNonvoter(ctx context.Context, id, addr string) error {
 }
 
 // snapshotForNewMember takes a snapshot, and drops the first entry. As long as raft has that, it sends an empty node the whole log.
-func (n *Node) snapshotForNewMember(ctx context.Context) error {
+func (n *Node) snapshotForNewMember(ctx context.Context, id, addr string) error {
 	if err := n.runner.takeSnapshot(ctx); err != nil {
 		return err
 	}
 	if first, err := n.raftLog.FirstIndex(); err != nil || first != 1 {
 		return err
+	}
+	if n.runner.missingBytes(ctx, id, addr, n.store.Size()) > 0 {
+		return nil // replaying the log takes less space
 	}
 	return n.raftLog.DeleteRange(1, 1)
 }

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"context"
 	"os"
+	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// TestNewMemberStartsFromASnapshot: only if the leader cannot take one does the member replay the log.
+// TestNewMemberStartsFromASnapshot: if the leader cannot take one, the member replays the log.
 func TestNewMemberStartsFromASnapshot(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
@@ -44,5 +48,26 @@ func TestNewMemberSurvivesABrokenTransfer(t *testing.T) {
 	g.agree()
 	if n := received.Load(); n != 2 {
 		t.Errorf("it got %d snapshots", n)
+	}
+}
+
+// byAddress finds a node by its address, as the real Peers do.
+type byAddress struct{ link }
+
+func (p byAddress) Status(ctx context.Context, _, addr string) (PeerStatus, error) {
+	id, _, _ := strings.Cut(addr, ".")
+	return p.link.Status(ctx, id, addr)
+}
+
+// TestReplayingMemberAsksWhoAdmittedIt: it got no new snapshot, and crashed at a configuration whose members are all gone by now.
+func TestReplayingMemberAsksWhoAdmittedIt(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.start("n1", true, false)
+	c := g.config("n2", false)
+	c.JoinPeers, c.Peers = []string{g.addrs["n1"]}, byAddress{link{g, "n2"}}
+	check := newRollbackCheck(c, []*fsmpb.Server{{Id: "gone", Address: "gone.test:7443", Voter: true}})
+	if enough, err := check.askOnce(t.Context()); !enough || err != nil {
+		t.Errorf("it waits for the members that are gone: %v", err)
 	}
 }

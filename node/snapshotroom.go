@@ -10,17 +10,24 @@ import (
 // next entry, and the old ones are removed only afterwards.
 const newLogBytes = 2 * raftlog.SegmentSize
 
-// lacksRoom reports whether a snapshot is known not to fit on a follower's disk, and logs how much is missing. The follower keeps its
-// old store until it has all of the new one.
-func (s *raftRunner) lacksRoom(id, addr string, size int64) bool {
-	ctx, cancel := context.WithTimeout(s.tasks.Context(), askTimeout)
+// missingBytes returns how much space a follower is known to lack for a snapshot. It keeps its old store until it has all of the new one.
+func (s *raftRunner) missingBytes(ctx context.Context, id, addr string, size uint64) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	status, err := s.cfg.Peers.Status(ctx, id, addr)
-	needed := uint64(size) + newLogBytes
-	if err != nil || status.FreeBytes == nil || *status.FreeBytes >= needed {
-		return false
+	if err != nil || status.FreeBytes == nil {
+		return 0
 	}
-	s.cfg.Logger.Warn("a member needs a snapshot that does not fit on its disk; grow that disk or free some space on it",
-		"member", id, "missing_bytes", needed-*status.FreeBytes, "snapshot_bytes", size)
-	return true
+	needed := size + newLogBytes
+	return needed - min(needed, *status.FreeBytes)
+}
+
+// lacksRoom reports whether a snapshot is known not to fit on a follower's disk, and logs how much is missing.
+func (s *raftRunner) lacksRoom(id, addr string, size int64) bool {
+	missing := s.missingBytes(s.tasks.Context(), id, addr, uint64(size))
+	if missing > 0 {
+		s.cfg.Logger.Warn("a member needs a snapshot that does not fit on its disk; grow that disk or free some space on it",
+			"member", id, "missing_bytes", missing, "snapshot_bytes", size)
+	}
+	return missing > 0
 }

@@ -9,6 +9,7 @@ import (
 func TestSnapshotWaitsForRoom(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
+	g.limit.TrailingEntries = 1
 	leader, received := g.start("n1", true, false), g.countSnapshots()
 	g.free.Store(new(uint64))
 	g.start("n2", false, true)
@@ -24,4 +25,16 @@ func TestSnapshotWaitsForRoom(t *testing.T) {
 	}
 	g.free.Store(&missing)
 	g.agree()
+}
+
+func TestNewMemberWithoutRoomReplaysTheLog(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.start("n1", true, false)
+	g.free.Store(new(uint64))
+	small := g.start("n2", false, true)
+	g.admit("n2")
+	if first := small.Status().FirstIndex; first != 1 {
+		t.Errorf("its log begins at %d", first)
+	}
 }

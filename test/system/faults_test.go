@@ -237,8 +237,7 @@ func TestCrashWhileJoining(t *testing.T) {
 	}
 }
 
-// TestCrashWhileCatchingUp: a node that joins goes through the configurations that
-// are in the log. It dies at one whose members are all gone by now, and comes back.
+// TestCrashWhileCatchingUp: a node joins a cluster whose first members are all gone by now. It dies at its first entries, and comes back.
 func TestCrashWhileCatchingUp(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
