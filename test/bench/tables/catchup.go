@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	mApplied     = "hexrd_fsm_applied_index"
-	catchUpLimit = 10 * time.Minute
-	catchUpPoll  = 50 * time.Millisecond
+	mApplied      = "hexrd_fsm_applied_index"
+	catchUpAgents = 8
+	catchUpLimit  = 10 * time.Minute
+	catchUpPoll   = 50 * time.Millisecond
 )
 
 func newCatchUpCommand() *cobra.Command {
@@ -78,6 +79,7 @@ func measureCatchUp(ctx context.Context, o options, auditRows, missed int) (rows
 
 // begin fills the store, and stops a follower cleanly, so that it will replay only what it missed.
 func (a *absence) begin(ctx context.Context, auditRows int) error {
+	a.agents = a.agents[:catchUpAgents]
 	if err := a.fill(ctx, 0, emptySecrets, auditRows); err != nil {
 		return err
 	}
