@@ -85,7 +85,7 @@ linters:
         parts of server:
           files: ["**/server/keyring/*.go", "**/server/membership/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/server/unseal, github.com/hexrdev/hexrd/cluster, github.com/hexrdev/hexrd/node, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/server/unseal, github.com/hexrdev/hexrd/server/internal/standing, github.com/hexrdev/hexrd/cluster, github.com/hexrdev/hexrd/node, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "server connects its parts to each other, to api and to identity"}
         client:
@@ -102,9 +102,9 @@ linters:
         helpers:
           files: ["**/internal/broadcast/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
+          allow: [github.com/hexrdev/hexrd/internal/fault, github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only quiet and sleep"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only fault, quiet and sleep"}
         beside a cluster:
           files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!**/run/hide/request.go", "!$test"]
           list-mode: lax

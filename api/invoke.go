@@ -33,6 +33,8 @@ type dispatcher struct {
 	traced  func(method, answer, parent string, began time.Time) // or nil
 	log     *slog.Logger
 	failed  rate.Sometimes // bounds the log lines of logFailure
+
+	afterPanic func() // fault.FailTests, except in the tests that panic on purpose
 }
 
 // call is a call whose caller is known.
@@ -209,6 +211,7 @@ func (d *dispatcher) logPanic(method string, value any) {
 		method = d.metricName(method)
 	}
 	d.log.Error("a handler panicked: this is a bug, please report it", "method", method, quiet.Panic(value))
+	d.afterPanic()
 }
 
 // Names for calls that end before their method is known.

@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/settings"
+	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/internal/loginkey"
 )
 
@@ -100,7 +101,7 @@ func New(c Config) (*Server, error) {
 	methods := methodTable(s.services)
 	s.calls = &dispatcher{
 		replica: r, methods: methods, rules: rules, limits: limits, logins: logins, metrics: newMetrics(c.Registry, methods), traced: c.Traced, log: c.Logger,
-		failed: rate.Sometimes{Interval: time.Second},
+		failed: rate.Sometimes{Interval: time.Second}, afterPanic: fault.FailTests,
 	}
 	s.grpc = &grpcTransport{calls: s.calls, peer: c.PeerFromContext}
 	s.http = &httpTransport{calls: s.calls, services: s.services, tokens: c.Tokens, registry: c.Registry}

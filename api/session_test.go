@@ -48,6 +48,7 @@ func newSessionTestFor(t *testing.T, peer Peer) *sessionTest {
 	t.Helper()
 	c := &sessionTest{t: t, begun: make(chan context.Context, 10), finish: make(chan struct{})}
 	c.s = newServer(t, peer, member{})
+	c.s.calls.afterPanic = func() {} // see get
 	c.s.calls.methods[hexrv1.Vault_Get_FullMethodName] = &method{hexrv1.Vault_Get_FullMethodName, nodes, audit.OpGet, unary(c.get)}
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -281,6 +282,7 @@ func TestSessionRefuses(t *testing.T) {
 func FuzzSessionCall(f *testing.F) {
 	peer := Peer{ID: "spiffe://hexr.cloud/agent/acme/bot/main", Kind: "x509", NotAfter: time.Now().Add(time.Hour)}
 	calls := newServer(f, peer, bug{}).calls
+	calls.afterPanic = func() {} // the backend always panics
 	for name, m := range calls.methods {
 		if m.handle != nil {
 			f.Add(name, []byte("\x0a\x01k"), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")

@@ -36,7 +36,7 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	}
 	a := &admin{done: make(chan struct{}), server: &http.Server{
 		Handler: h, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeader,
-		ErrorLog: quiet.Noise(log, "admin server error").Std(),
+		ErrorLog: quiet.HTTPServer(log),
 	}}
 	go func() {
 		defer close(a.done)

@@ -70,7 +70,7 @@ func (s *Server) serve(l *cluster.Listener, callers api.Config, peers cluster.Ba
 		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: maxHeader, ConnContext: withPeer,
 		DisableGeneralOptionsHandler: true, // it would answer OPTIONS * past all limits
-		ErrorLog:                     quiet.Noise(s.log, "http connection error").Std(),
+		ErrorLog:                     quiet.HTTPServer(s.log),
 	}
 	f.sessions = newSessionServer(l.Sessions())
 	for _, serve := range []func() error{

@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net/http"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/internal/trust"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
@@ -97,7 +96,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	}))
 	ctl := &control{done: make(chan struct{}), server: &http.Server{
 		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: controlTimeout,
-		ErrorLog: log.New(io.Discard, "", 0),
+		ErrorLog: quiet.HTTPServer(nil),
 	}}
 	go func() {
 		defer close(ctl.done)

@@ -3,13 +3,12 @@ package dev
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"io"
-	"log"
 	"math/big"
 	"net/http"
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/certpem"
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 const serviceLife = 24 * time.Hour
@@ -50,7 +49,7 @@ func serveTLS(h http.Handler, protocols, names []string) (*Service, error) {
 	}
 	s := &Service{
 		Address: l.Addr().String(), Certificate: certpem.Encode(pair.Leaf.Raw), done: make(chan struct{}),
-		server: &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0)},
+		server: &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, ErrorLog: quiet.HTTPServer(nil)},
 	}
 	go func() {
 		defer close(s.done)

@@ -4,6 +4,8 @@ package fault
 
 import "time"
 
+const enabled = false
+
 // Point is a place to crash at.
 func Point(string) {}
 

@@ -11,6 +11,8 @@ import (
 	"time"
 )
 
+const enabled = true
+
 var passed atomic.Int64
 
 // Point is a place to crash at.

@@ -16,7 +16,7 @@ import (
 )
 
 // Library is the logger that we give to a library. It implements go-spiffe's and Pebble's Logger, and the io.Writer of package
-// log. Std, HCLog and GRPC adapt it to the other interfaces. Safe for concurrent use.
+// log. HCLog and GRPC adapt it to the other interfaces. Safe for concurrent use.
 type Library struct {
 	Log     *slog.Logger
 	Message string // of every line; constant
@@ -59,9 +59,6 @@ func (l Library) Write(line []byte) (int, error) {
 	l.say(l.Warn, "warning")
 	return len(line), nil
 }
-
-// Std is for what takes a logger of package log, such as net/http.
-func (l Library) Std() *log.Logger { return log.New(l, "", 0) }
 
 // HCLog is for raft and raft-wal.
 func (l Library) HCLog() hclog.Logger {

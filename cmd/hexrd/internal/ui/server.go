@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"net/http"
 	"strconv"
@@ -15,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 const (
@@ -80,7 +79,7 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 	s.guard = newGuard(port, s.routes())
 	s.http = &http.Server{
 		Handler: s.guard, ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 64 << 10,
-		ErrorLog:    log.New(io.Discard, "", 0), // what it says quotes requests
+		ErrorLog:    quiet.HTTPServer(nil),
 		BaseContext: func(net.Listener) context.Context { return context.WithoutCancel(ctx) },
 	}
 	go func() { s.served <- s.http.Serve(l) }()

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 const (
@@ -118,7 +120,7 @@ func (r *Redirect) wait(ctx context.Context, state string) (url.Values, error) {
 }
 
 func (r *Redirect) serve(ctx context.Context, accept func(url string) bool) (stop func()) {
-	server := &http.Server{ReadHeaderTimeout: requestTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	server := &http.Server{ReadHeaderTimeout: requestTimeout, ErrorLog: quiet.HTTPServer(nil), Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		if !accept(req.URL.String()) {
 			http.Error(w, "This is not the redirect that hexrd is waiting for. Open the address that it printed last.", http.StatusBadRequest)
