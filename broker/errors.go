@@ -68,8 +68,7 @@ func setErrorHeaders(w http.ResponseWriter, err error) (e *client.Error, status 
 	if e == errNoCredentials {
 		w.Header().Set("WWW-Authenticate", `Basic realm="hexrd"`)
 	}
-	// In full duplex, net/http drops a connection whose request body the handler left unread, and doesn't tell the client.
-	// The client's next request would fail on it.
+	// After interruptIO, the client's next request would fail on this connection.
 	w.Header().Set("Connection", "close")
 	w.Header().Set(errorHeader, e.Reason)
 	return e, status

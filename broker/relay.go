@@ -2,6 +2,8 @@ package broker
 
 import (
 	"errors"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httputil"
 	"sync"
@@ -10,6 +12,9 @@ import (
 
 // flushDelay lets a short response of known length leave in one write. Event streams and chunked responses are flushed at once.
 const flushDelay = 5 * time.Millisecond
+
+// noLog is for a reverse proxy, whose lines quote URLs.
+var noLog = log.New(io.Discard, "", 0)
 
 // relay serves a request with a reverse proxy, in the way that brokers and fronts have in common.
 func relay(w http.ResponseWriter, r *http.Request, proxy *httputil.ReverseProxy) {

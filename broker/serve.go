@@ -2,11 +2,11 @@ package broker
 
 import (
 	"context"
-	"io"
-	"log"
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 const (
@@ -25,9 +25,6 @@ const (
 	farewellTime = 500 * time.Millisecond
 )
 
-// noLog is for net/http, whose lines quote URLs.
-var noLog = log.New(io.Discard, "", 0)
-
 // serve answers on l until ctx ends, and closes it.
 func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	return serveNoting(ctx, l, h, nil)
@@ -38,13 +35,10 @@ func serveNoting(ctx context.Context, l net.Listener, h http.Handler, note func(
 	requests, endRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer endRequests() // also WebSockets, which Close leaves open
 	s := &http.Server{
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_ = http.NewResponseController(w).EnableFullDuplex() // else an answer waits until the request's body was read
-			h.ServeHTTP(w, r)
-		}),
+		Handler:           fullDuplex(h),
 		ConnState:         note,
 		BaseContext:       func(net.Listener) context.Context { return requests },
-		ReadHeaderTimeout: headerTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: maxHeader, ErrorLog: noLog,
+		ReadHeaderTimeout: headerTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: maxHeader, ErrorLog: quiet.HTTPServer(nil),
 	}
 	var err error
 	ended := make(chan struct{})
