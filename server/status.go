@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/node"
+	"github.com/hexrdev/hexrd/node/raftlog"
 	"github.com/hexrdev/hexrd/server/internal/standing"
 	"github.com/hexrdev/hexrd/server/membership"
 )
@@ -96,7 +97,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 }
 
 // snapshotReserve is for the two log segments that a node allocates when it installs a snapshot. HexrdNoRoomForSnapshot has it too.
-const snapshotReserve = 128 << 20
+const snapshotReserve = 2 * raftlog.SegmentSize
 
 // missingSpace returns how many more free bytes a node needs to receive a store of that size; 0 if its disk is unknown.
 func missingSpace(of *clusterpb.StatusResponse, storeBytes uint64) uint64 {
