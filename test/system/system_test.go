@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -153,6 +154,8 @@ func killsLoseNothing(t *testing.T, operations int, nodeArgs ...string) {
 	const agents = 8
 	c := startCluster(t, nodeArgs...)
 	dir := c.Dir
+	snapshots := filepath.Join(dir, "nodes", "*", "data", "snapshots", "*", "meta")
+	fromJoins, _ := filepath.Glob(snapshots)
 	var writers []*writer
 	for i := range agents {
 		id := fmt.Sprintf("acme/agent-%d", i)
@@ -185,7 +188,7 @@ func killsLoseNothing(t *testing.T, operations int, nodeArgs ...string) {
 	}
 	checkAudit(t, c, writers)
 	checkNothingReadable(t, dir)
-	if taken, err := filepath.Glob(filepath.Join(dir, "nodes", "*", "data", "snapshots", "*", "meta")); len(nodeArgs) > 0 && len(taken) == 0 {
+	if taken, err := filepath.Glob(snapshots); len(nodeArgs) > 0 && slices.Equal(taken, fromJoins) {
 		t.Errorf("no snapshot was taken: the test shows nothing: %v", err)
 	}
 }

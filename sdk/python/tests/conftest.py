@@ -43,6 +43,8 @@ BecomeFn = Callable[..., str]
 def cluster() -> Iterator[DevCluster]:
     with DevCluster(nodes=3) as running:
         yield running
+        for log in running.log.parent.glob("cluster/nodes/*/node.log"):
+            assert b"panicked" not in log.read_bytes(), log.read_text()
 
 
 _numbers = itertools.count(1)
