@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os/exec"
 
 	"github.com/spf13/cobra"
 
@@ -82,6 +83,11 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if others != "allow" && others != "deny" {
 				return run.ErrOthers
+			}
+			if proxy == dev.ProxyOn && args[0] == string(dev.ProxyOnly) { // an import would remember plain --proxy
+				if _, err := exec.LookPath(args[0]); err != nil {
+					return exit.Usagef("write --proxy=only with an equals sign")
+				}
 			}
 			if o.Rewrite = given(cmd, "rewrite", rewrite); o.Rewrite != nil && len(o.Imports) == 0 {
 				return exit.Usagef("--rewrite requires --import")

@@ -26,6 +26,7 @@ func TestProxyOnly(t *testing.T) {
 		{"shop", "hexrd run --proxy=T" + mode, plain},
 		{"shop", "hexrd run --proxy=0" + mode, "\n/bases\n$"},
 		{"shop", "hexrd run --proxy=onyl true || echo $?", "use only, true or false.*\n2\n$"},
+		{"shop", "hexrd run --import /dev/null --proxy only -- true || hexrd run" + mode, "equals sign.*" + only},
 		{"linked", "hexrd project link dev/shop; hexrd run" + mode, only},
 		{"linked", "hexrd project link dev/shop --proxy; hexrd run" + mode, plain},
 		{"linked", "hexrd project link dev/shop --proxy=only; hexrd run" + mode, only},
@@ -59,6 +60,13 @@ func TestMoreSpecificFileIsNotSilentlyOverridden(t *testing.T) {
 		{"shop", "echo rotated | hexrd put DB_PASSWORD; hexrd run" + show, `loads DB_PASSWORD from .env, .*\[\]\n$`},
 		{"shop", "grep -v DB_PASSWORD .env >rest; mv rest .env; hexrd run" + show, start + `\[rotated\]\n$`},
 		{"moved", "write MODEL=large; echo MODEL=small >.env.test; hexrd run --import .env --proxy=only rm .env; hexrd run true", "(override MODEL in .env.test.*){2}"},
+		{"paired", `write "OPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1"; rewrite --proxy=only; hexrd run sh -c 'echo $OPENAI_API_KEY $OPENAI_BASE_URL'`,
+			watchedKey + " https://a.test/v1\n$"},
+		{"plain", `write "OPENAI_API_KEY=$key\nDB_PASSWORD=shared"; rewrite --proxy 2>said; echo OPENAI_API_KEY= >.env.test; hexrd run true`, start + "$"},
+		{"plain", "echo OPENAI_API_KEY=test >.env.test; hexrd run true; rm .env.test", "`-u OPENAI_API_BASE -u OPENAI_BASE_URL`"},
+		{"plain", "hexrd run --import /dev/null --proxy=only true", "must load the readable secrets"},
+		{"plain", `printf "OPENAI_API_KEY=live$key\nDB_PASSWORD=live" >live; hexrd run --as dev/live --import live --proxy=only --rewrite true 2>said; hexrd run --as dev/live true`, "^$"},
+		{"plain", "echo DB_PASSWORD=own >.env.local; hexrd run --import .env --import .env.local true 2>said; cat said; ! grep 'now move' said", "repeat this import with --rewrite"},
 		{"watched", `write A_KEY=$key; rewrite --proxy=only; hexrd hide --yes A_KEY=a.test sh -ac '. ./.env; ~/call a.test'; hexrd run printenv A_KEY`, "hexr~A_KEY\n$"},
 	})
 }

@@ -21,6 +21,9 @@ func TestRewrittenFileKeepsItsEnvironment(t *testing.T) {
 		{"shop", "hexrd run --import $PWD/.env echo ran 2>said || cat said", refused},
 		{"shop", "cp $saved/1.env .env; rewrite; " + follow + "hexrd run --import .env ~/call a.test", "refused by a.test.*accepted by a.test\n$"},
 		{"shop", "echo new$key | hexrd put A_KEY; rewrite", "1 unchanged"},
+		{"shop", "echo A_KEY=piped$key | hexrd run --import /dev/stdin true; rewrite || echo A_KEY=piped$key >>.env; rewrite; rewrite", "paste it there.*1 unchanged"},
+		{"shop", "hexrd run --import .env.production true; echo $key | hexrd put A_KEY; hexrd run --import .env ~/call a.test", "accepted by a.test\n$"},
+
 		{"both", files + "rewrite --import .env.production; rewrite --import .env.production; hexrd run --import .env.production true; ! rewrite", refused},
 		{"db", `write DB=postgresql://bot:$key@a.test/app; sed s/$key/live/ .env >live; import A=1; echo $key | hexrd put DB --broker postgres --to postgresql://bot@a.test/app; ` +
 			"rewrite; hexrd run --import live true; ! rewrite", "replaces DB for.*live has replaced its key"},

@@ -67,15 +67,18 @@ func (r *run) project() dev.Project {
 	return p
 }
 
-// leftovers returns ./.env and the project's imported files, which may no longer exist. It omits the rewritten ones,
-// and those that this run imports.
+// leftovers returns ./.env and the project's imported files, which may no longer exist. It omits those that are rewritten
+// for any agent here, and those that this run imports.
 func (r *run) leftovers() []string {
 	p := r.project()
 	files, imports := r.relative(p.Path(), p.Files), r.relative(r.place.Dir, r.Imports)
 	if !slices.Contains(files, ".env") {
 		files = slices.Insert(files, 0, ".env")
 	}
-	rewritten := r.relative(p.Path(), p.Rewritten)
+	var rewritten []string
+	for _, other := range r.place.Nearest() {
+		rewritten = append(rewritten, r.relative(other.Path(), other.Rewritten)...)
+	}
 	return slices.DeleteFunc(files, func(file string) bool {
 		return slices.Contains(imports, file) || slices.Contains(rewritten, r.target(file))
 	})

@@ -124,6 +124,9 @@ func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	p.NoSandbox = p.Sandbox == nil && (r.Sandboxed != nil || here.DeclineSandbox())
 	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
 		p.Roles, p.Files, p.Rewritten = earlier.Roles, earlier.Files, earlier.Rewritten
+		if p.ProxyOnly && !earlier.ProxyOnly && len(p.Rewritten) > 0 {
+			r.Caller.Say("with --proxy=only, the program must load the readable secrets of its rewritten files itself")
+		}
 	}
 	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
 		r.Caller.Say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)

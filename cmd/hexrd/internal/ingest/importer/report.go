@@ -82,6 +82,9 @@ func (p planner) sayLeftovers() {
 	alternative := ", or import it again with --rewrite"
 	if slices.ContainsFunc(files, func(file string) bool { return !filepath.IsLocal(p.inProject(file)) }) {
 		alternative = ""
+	} else if p.Proxy == dev.ProxyOnly && len(p.Rewritten) > 0 { // without them, the program would load the rewritten files' values
+		p.say("repeat this import with --rewrite: the program can still read the keys in %s", strings.Join(files, " and "))
+		return
 	}
 	p.say("now move %s to a safe place%s: the program can read it here, and hexrd never shows a hidden key again", strings.Join(files, " and "), alternative)
 }

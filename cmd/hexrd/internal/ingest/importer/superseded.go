@@ -45,12 +45,15 @@ func (p planner) checkSuperseded() error {
 		if !p.inDev() || !targets.IsPlaceholder(v.Value) || p.kept.All[v.Name].GetBinding() == nil {
 			continue
 		}
+		if readCheckedReceipt(p.Dir, p.kept.All[v.Name]) == nil { // `hexrd put` has replaced the other file's key
+			continue
+		}
 		switch by, err := os.ReadFile(p.markOf(v.At.File, v.Name)); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			return err
 		case !p.isAmong(p.paths, string(by)):
-			return fmt.Errorf("%s: %s is a placeholder, but %s has replaced its key. To use the new key, import both files together, or remove the line. %s",
+			return fmt.Errorf("%s: %s is a placeholder, but %s has replaced its key. To use the new key, paste it there, import both files together, or remove the line. %s",
 				v.At, v.Name, by, p.environmentsAdvice(string(by)))
 		}
 	}

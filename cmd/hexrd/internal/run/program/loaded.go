@@ -17,6 +17,7 @@ import (
 
 // Loaded returns Config.Loaded for a mode. A loader keeps a variable that is already set, so with --proxy=only hexrd sets none that
 // the files provide. The exceptions are those that it adapts, and base URLs, which the Python SDK reads before any loader runs.
+// A key and its server are set together, or another file's key could go to this file's server.
 func (w Rewritten) Loaded(mode dev.ProxyMode) (names []string) {
 	if mode != dev.ProxyOnly {
 		return nil
@@ -25,13 +26,25 @@ func (w Rewritten) Loaded(mode dev.ProxyMode) (names []string) {
 	for _, service := range presets.All {
 		exported = append(exported, service.Base.Variables...)
 	}
-	for _, v := range w.parse().Variables() {
+	parsed := w.parse()
+	for _, v := range parsed.Variables() {
+		if servers := serversOf(v.Name, parsed.Get); len(servers) > 0 {
+			exported = append(append(exported, v.Name), servers...)
+		}
+	}
+	for _, v := range parsed.Variables() {
 		provided := v.Value != "" && !dotenv.IsSample(v.Value) && !strings.Contains(v.Value, hexrv1.PlaceholderMark)
 		if provided && !slices.Contains(exported, v.Name) {
 			names = append(names, v.Name)
 		}
 	}
 	return names
+}
+
+// serversOf returns the variables that name a server for the key in a variable, and that have a value.
+func serversOf(key string, getenv func(string) string) []string {
+	service, _ := presets.Of(key)
+	return slices.DeleteFunc(service.In(key).ServerVariables(), func(name string) bool { return getenv(name) == "" })
 }
 
 // parse reads the files. CheckRewritten reports what is wrong with them.

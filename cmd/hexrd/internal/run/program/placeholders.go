@@ -70,7 +70,8 @@ func (p placeholders) brokerVariables() map[string]string {
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
 		preset, known := presets.Find(func(s presets.Service) bool { return s.Name == bound.GetService() })
-		if (!known || preset.NeedsProxy() && !p.inDev()) && len(routed) == 0 && !p.opts.Proxy.Proxies() { // the dev cluster has named the presets
+		unnamed := preset.NeedsProxy() && !p.inDev() // the dev cluster has named the presets
+		if needsProxy := !known || unnamed; needsProxy && len(routed) == 0 && !p.opts.Proxy.Proxies() {
 			p.Say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}

@@ -45,26 +45,32 @@ func (a *Access) WarnOfSiblings(env Env, w Rewritten, known []string) {
 	if !a.inDev() {
 		return
 	}
-	var found []string
+	var found, servers []string
 	for _, file := range siblings(known) {
 		var names []string
 		for _, v := range localVariables(&notice.Log{Writer: io.Discard}, w.parse(), file) { // it may refer to the variables of w
 			if a.overrides(env, v) {
 				names = append(names, v.Name)
+				servers = append(servers, serversOf(v.Name, func(name string) string { return env.Vars[name] })...)
 			}
 		}
 		if len(names) > 0 {
 			found = append(found, notice.ShortList(names)+" in "+hexrv1.Printable(strings.TrimPrefix(file, w.Project+"/")))
 		}
 	}
-	if len(found) > 0 {
-		a.Say("warning: hexrd's values override %s. To use such a file's value, run `hexrd run -- env -u NAME COMMAND`", strings.Join(found, "; "))
+	if len(found) == 0 {
+		return
 	}
+	advice := "To use such a file's value, put `env -u NAME` before the program's command"
+	if slices.Sort(servers); len(servers) > 0 {
+		advice += ". With a key, also unset its server (`-u " + strings.Join(slices.Compact(servers), " -u ") + "`), and name any gateway in that file"
+	}
+	a.Say("warning: hexrd's values override %s. %s", strings.Join(found, "; "), advice)
 }
 
 // overrides reports whether env sets a variable, and the file has neither that value nor the one that it stands for.
 func (a *Access) overrides(env Env, v dotenv.Variable) bool {
-	if given, set := env.Vars[v.Name]; !set || given == v.Value || strings.Contains(v.Value, hexrv1.PlaceholderMark) {
+	if given, set := env.Vars[v.Name]; !set || v.Value == "" || given == v.Value || strings.Contains(v.Value, hexrv1.PlaceholderMark) {
 		return false
 	}
 	if stored, readable := a.plain.Vars[v.Name]; readable {
