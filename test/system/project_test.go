@@ -31,6 +31,7 @@ func TestDeclaredAgentsGetAProject(t *testing.T) {
 		{"first", `echo 'import team' >b.py; echo '@hexr_agent("crew", "dev", "a")' >team.py; hexrd run true b.py`, `^[^\n]*dev/crew/a, as declared[^\n]*whole process[^\n]*name="bot", tenant="dev", role=\.\.\.\)\n$`},
 		{"first", declare + "echo DB=a >.env; declared two; rm .env", `^[^\n]*needs --agent dev/two[^\n]*name="bot", tenant="dev"\)\n\[]\n$`},
 		{"first", declare + "echo 2 | hexrd put DB --agent dev/two; declared two", `\n\[2]\n$`},
+		{"solo", `echo '@hexr_agent("solo", "dev", "a")' >a.py; echo A=1 >.env; hexrd run --import .env true a.py`, "whole process"},
 		{"pair", `printf '@hexr_agent("pair", "dev", "%s")\n' a main >a.py; hexrd run true a.py`, `by @hexr_agent\n[^\n]*remembering dev/pair for this directory\n$`},
 		{"first", `import '# hexrd: --to https://other.example\nOPENAI_API_KEY=sk-1234567890' || hexrd get DB`, "Nothing was imported.*\na$"},
 		{"first/below", "! hexrd run printenv DB", "dev/below, named after"},

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from typing import Literal
 
 import pytest
 
+from hexr import hexr_agent
 from hexr import vault as functions
 from hexr.vault import secrets_batch
 
@@ -56,6 +58,15 @@ def test_autogen() -> None:
     assert set(made.schema["parameters"]["properties"]) == {"query", "limit"}
     assert "OPENAI" not in str(made.schema)
     assert asyncio.run(made.run_json({"query": "q", "limit": 1}, core.CancellationToken())) == "q 1 7"
+
+
+@pytest.mark.parametrize("decorate", [hexr_agent("crew", "acme", "writer"), secrets_batch(["OPENAI_API_KEY"])])
+def test_autogen_finds_the_names_in_quoted_annotations(decorate) -> None:
+    def search(kind: Literal["web", "news"], OPENAI_API_KEY: str) -> str:
+        return kind
+
+    made = pytest.importorskip("autogen_core.tools").FunctionTool(decorate(search), description="Searches.")
+    assert made.schema["parameters"]["properties"]["kind"]["enum"] == ["web", "news"]
 
 
 def test_crewai() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import copy
 import functools
 
@@ -42,3 +43,9 @@ def test_functions_their_wrappers_and_classes_draw_none(caplog: pytest.LogCaptur
     for target in (who, print, str.upper, Retrying().run, vault.provider("WHO"), as_researcher(who), *wrappers, Retrying):
         as_writer(target)
     assert not caplog.records
+
+
+def test_a_tool_that_wraps_a_function_draws_one(caplog: pytest.LogCaptureFixture) -> None:
+    tool = type("StrandsTool", (abc.ABC,), {"__call__": who})()
+    as_writer(functools.wraps(who)(tool))
+    assert "StrandsTool object" in caplog.text

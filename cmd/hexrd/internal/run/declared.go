@@ -51,9 +51,11 @@ func (r *run) chooseAgent(ctx context.Context, projects dev.Projects) (c choice,
 	return r.chooseDeclared(ctx, declared)
 }
 
+const asDeclared = "as declared by @hexr_agent"
+
 // chooseDeclared chooses the identities that a program declares. The start line says what may surprise the user about them.
 func (r *run) chooseDeclared(ctx context.Context, ids string) (choice, error) {
-	c, agent := choice{ids: ids, why: "as declared by @hexr_agent", declared: true}, caller.AgentOf(ids)
+	c, agent := choice{ids: ids, why: asDeclared, declared: true}, caller.AgentOf(ids)
 	if ids != agent && !strings.Contains(ids, ",") {
 		c.why += ". It declares no other role, so the whole process has this one, os.environ included"
 	}

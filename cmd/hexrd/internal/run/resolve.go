@@ -95,7 +95,7 @@ func (r *run) choose(ctx context.Context, flags client.Config, projects dev.Proj
 		if r.choice, err = r.chooseAgent(ctx, projects); err != nil {
 			return err
 		}
-		firstImport, expected := r.remembers && len(projects) == 0, r.declared || r.why == caller.NamedAfterDirectory
+		firstImport, expected := r.remembers && len(projects) == 0, r.why == asDeclared || r.why == caller.NamedAfterDirectory
 		if !firstImport || !expected { // the import's report names the agent
 			r.Caller.Say("running as agent %s, %s", r.ids, r.why)
 		}

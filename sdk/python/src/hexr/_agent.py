@@ -10,7 +10,7 @@ from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any, TypeVar, cast
 
-from . import _context, _telemetry
+from . import _annotations, _context, _telemetry
 from ._call import Call, Step
 from ._context import Agent
 from ._roles import classes, objects, untested
@@ -81,7 +81,7 @@ def _function(agent: Agent, function: Callable[..., Any]) -> Callable[..., Any]:
         is_method = any(cls.__qualname__ == defined_in for cls in type(first).__mro__)
         return replace(agent, owner=id(first)) if is_method else agent
 
-    return run_as(function, choose, check=True, within=_as)
+    return _annotations.resolved(run_as(function, choose, check=True, within=_as))
 
 
 def _class(agent: Agent, cls: type[Any]) -> type[Any]:
@@ -99,7 +99,7 @@ def _class(agent: Agent, cls: type[Any]) -> type[Any]:
             continue
         method: Any = member
         if inspect.isfunction(member):
-            setattr(cls, name, run_as(member, choose, check=False, within=_as))
+            setattr(cls, name, _annotations.resolved(run_as(member, choose, check=False, within=_as)))
         elif isinstance(member, classmethod):
             setattr(cls, name, method.__class__(run_as(method.__func__, choose, check=True, within=_as)))
         elif isinstance(member, staticmethod):

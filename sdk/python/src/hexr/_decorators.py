@@ -111,4 +111,4 @@ def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P
 
     wrapper = as_declared(function, wrap(function, prepare, prepare_async))
     wrapper.__signature__ = signature.replace(parameters=list(signature.parameters.values())[1:])  # type: ignore[attr-defined]
-    return wrapper
+    return _annotations.resolved(wrapper)

@@ -8,7 +8,7 @@ import re
 import types
 import typing
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from . import _annotations
 from ._api import listed
@@ -122,7 +122,7 @@ class _Injection:
         wrapper: Any = as_declared(self.function, wrap(self.function, prepare, prepare_async))
         wrapper.__signature__ = self.visible
         _annotations.copy(self.function, wrapper, without=self.paths)
-        return cast(Callable[..., Any], wrapper)
+        return _annotations.resolved(wrapper)
 
 
 def _kind(function: Callable[..., Any], parameter: inspect.Parameter | None) -> Callable[[Secret], Any]:

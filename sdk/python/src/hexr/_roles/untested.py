@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import functools
 import inspect
 import logging
@@ -42,7 +43,9 @@ def warn(target: object) -> None:
 def _is_function(target: object) -> bool:
     """Wrappers count. inspect.isroutine is not enough, since it accepts any tool object that has __get__."""
     is_routine = inspect.isroutine(target) and hasattr(target, "__qualname__")
-    return is_routine or hasattr(target, "__wrapped__") or isinstance(target, functools.partial)
+    # A tool of Strands wraps a function too, but the framework calls it through an abstract base class's methods.
+    is_wrapper = hasattr(target, "__wrapped__") and not isinstance(type(target), abc.ABCMeta)
+    return is_routine or is_wrapper or isinstance(target, functools.partial)
 
 
 @functools.cache
