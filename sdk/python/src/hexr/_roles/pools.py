@@ -17,7 +17,7 @@ from .. import _context, _fork
 from .._call import Call
 from .._context import Agent
 
-_installed: set[object] = set()  # the copies of the module threading
+_installed: set[Any] = set()  # the copies of the module threading
 
 
 class Job:
