@@ -13,7 +13,7 @@ test-slow: test-apps
 test-apps: build chromium $(VENV)/installed install-apps ## Run whole applications with .env and under hexrd, and compare them (APP; needs Linux, micromamba, ip, curl and openssl)
 	PATH=$(dir $(abspath $(APPS_HEXRD))):$(APPS_PATH):$$PATH HEXRD_APPS=$(APPS) PYTHONPATH=$(CURDIR)/test/harness \
 		$(BOUND) $(call ISOLATED,--map-root-user --pid --mount-proc --kill-child) \
-		sh -c '$(VENV)/bin/python -B -m pytest -v --tb=short -p no:cacheprovider test/apps --ignore test/apps/compose $(APP:%=--project %); exit $$?'
+		sh -c '$(VENV)/bin/python -B -m pytest -v --tb=short -p no:cacheprovider test/apps --ignore test/apps/compose --ignore test/apps/projects $(APP:%=--project %); exit $$?'
 
 install-apps: $(APP:%=$(APPS)/%/installed)
 

@@ -13,6 +13,7 @@ from shell import LIMIT, Shell, until
 
 PROJECTS = Path(__file__).parent / "projects"
 ROOTS = Path("/etc/ssl/certs/ca-certificates.crt")
+MODES = ("--proxy=only", "--proxy")
 
 # These only turn off telemetry, updates and downloads. The applications are otherwise as installed.
 QUIET_VARIABLES = {
@@ -52,6 +53,8 @@ class Application:
     ready: str = ""  # succeeds once a server in the foreground is ready; without it, `start` must exit first
     stop: str = ""  # stops what `start` leaves in the background
     dotenv: str = ".env"  # a copy of the project's .env.example, with the keys filled in
+    ignored: str = ""  # a regular expression for the parts of request bodies that may differ, such as dates
+    modes: tuple[str, ...] = MODES  # those in which it behaves as without hexrd
 
     @contextmanager
     def checkout(self, home: Path) -> Iterator[Shell]:

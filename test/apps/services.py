@@ -121,6 +121,7 @@ class Request(NamedTuple):
     host: str
     path: str
     keys: tuple[str, ...]  # the variables whose real values are in the path, the headers or the body
+    body: str
 
 
 class Services(TLSServer):
@@ -137,7 +138,7 @@ class Handler(BaseHTTPRequestHandler):
         host = self.headers["Host"].removesuffix(":443")
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         keys = tuple(name for name, key in KEYS.items() if key in f"{self.path} {self.headers} {body}")
-        self.server.requests.add(Request(self.command, host, self.path, keys))
+        self.server.requests.add(Request(self.command, host, self.path, keys, body))
         required, reply = HOSTS[host]
         if required and required not in keys:
             self.send(401, {"error": "wrong key"})

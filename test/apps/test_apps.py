@@ -1,11 +1,15 @@
 """Each application behaves the same with its .env file and under hexrd."""
 
 import re
+from dataclasses import replace
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 import pytest
-from application import PROJECTS, Application
-from services import KEYS, PAGE, PRIVATE_HOST, Services
+from application import MODES, PROJECTS, Application
+from services import KEYS, PAGE, PRIVATE_HOST, Request, Services
 
 APPLICATIONS = [
     Application(
@@ -20,6 +24,7 @@ APPLICATIONS = [
         start="python agent.py",
         result="cat answer.txt",
         expected="browser-use: OpenAI knows: fact-page\nPlaywright: fact-page",
+        ignored=r"(Tab|tab:) [0-9A-F]{4}|Today:[\d-]+",
     ),
     Application(
         "celery",
@@ -29,6 +34,7 @@ APPLICATIONS = [
         expected="OpenAI knows: fact-stripe (2 tokens)",
         # Celery expects the signal only in its main process.
         stop="kill $(cat worker.pid) && while test -e worker.pid; do sleep 0.1; done",
+        modes=("--proxy=only",),
     ),
     Application("crewai", start="crewai run", result="cat report.md", expected="OpenAI knows: fact-serper"),
     Application(
@@ -54,19 +60,40 @@ APPLICATIONS = [
         expected="OpenAI knows: fact-stripe\nfact-page\nrefused a private address",
     ),
     Application(
+        "nodetest",
+        start="npm test -- --test-skip-pattern tunneled",  # test_mocks_answer_tunneled_requests has those
+        result="grep '^# pass' ../terminal.log",
+        expected="# pass 4",
+        modes=("--proxy=only",),
+    ),
+    Application(
         "pm2",
         start="npm start",
         result="curl -sS localhost:3100/ask",
         expected="OpenAI knows: fact-page fact-serper",
         stop="npx pm2 kill",
     ),
-    Application("researcher", start="python research.py", result="cat report.md", expected="OpenAI knows: fact-page"),
+    Application(
+        "pytest",
+        start="pytest",
+        result="grep -o '[0-9]* passed' ../terminal.log",
+        expected="3 passed",
+        modes=("--proxy=only",),
+    ),
+    Application(
+        "researcher",
+        start="python research.py",
+        result="cat report.md",
+        expected="OpenAI knows: fact-page",
+        ignored=r"current date is [^.]+",
+    ),
     Application(
         "slack",
         start="npm run dev",
         ready="test -s sent.txt",
         result="cat sent.txt",
         expected="Anthropic knows: fact-slack",
+        ignored=f"^token={KEYS['SLACK_BOT_TOKEN']}$",  # hexrd removes this copy of the header's key on purpose
     ),
     Application(
         "telegram",
@@ -82,43 +109,76 @@ def test_every_project_is_run() -> None:
     assert {app.project for app in APPLICATIONS} == {folder.name for folder in PROJECTS.iterdir()}
 
 
-@pytest.mark.parametrize("app", APPLICATIONS, ids=lambda app: app.project)
-def test_same_under_hexrd(app: Application, services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
-    if app.project not in pytestconfig.getoption("project"):
-        pytest.skip("not in APP")
+class Behavior(NamedTuple):
+    result: str
+    requests: set[Request]
 
-    services.requests = with_dotenv = set()
-    with app.checkout(tmp_path / "dotenv") as sh:
+
+@pytest.fixture
+def app(project: str, pytestconfig: pytest.Config) -> Application:
+    if project not in pytestconfig.getoption("project"):
+        pytest.skip("not in APP")
+    return next(app for app in APPLICATIONS if app.project == project)
+
+
+@cache
+def with_dotenv(app: Application, services: Services) -> Behavior:
+    services.requests = set()
+    with TemporaryDirectory() as home, app.checkout(Path(home)) as sh:
         keys = real_keys(sh(f"cat {app.dotenv}"))
         result, _ = app.run(sh)
     assert result == app.expected, "the application fails without hexrd"
-    assert {key for request in with_dotenv for key in request.keys} == keys
+    assert {key for request in services.requests for key in request.keys} == keys
+    return Behavior(result, without(app.ignored, services.requests))
 
-    services.requests = under_hexrd = set()
-    with app.checkout(tmp_path / "hexrd") as sh:
+
+def under_hexrd(app: Application, services: Services, mode: str, home: Path) -> Behavior:
+    services.requests = set()
+    with app.checkout(home) as sh:
         try:
-            print(sh(f"hexrd run --import {app.dotenv} --proxy -- true 2>&1 && rm {app.dotenv}"))
+            print(sh(f"hexrd run --import {app.dotenv} {mode} -- true 2>&1 && rm {app.dotenv}"))
             result, terminal = app.run(sh, "hexrd run --")
-            readable = real_keys(sh("hexrd run -- env"))
+            assert not real_keys(sh("hexrd run -- env"))
         finally:
             sh("hexrd dev stop")
-    assert result == app.expected
-    assert under_hexrd == with_dotenv
     assert len(re.findall("hexrd: .*", terminal)) <= 1
-    assert not readable
+    return Behavior(result, without(app.ignored, services.requests))
 
 
-def test_langgraph_loads_the_rewritten_file(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+@pytest.mark.parametrize(("project", "mode"), [(app.project, mode) for app in APPLICATIONS for mode in app.modes])
+def test_same_under_hexrd(app: Application, services: Services, mode: str, tmp_path: Path) -> None:
+    assert with_dotenv(app, services) == under_hexrd(app, services, mode, tmp_path)
+
+
+@pytest.mark.parametrize("project", ["celery"])
+def test_a_base_url_stops_langchain_counting_tokens(app: Application, services: Services, tmp_path: Path) -> None:
+    """Plain --proxy does change this application, but in nothing else."""
+    requests = without(',"stream_options":{"include_usage":true}', with_dotenv(app, services).requests)
+    assert under_hexrd(app, services, "--proxy", tmp_path) == Behavior("OpenAI knows: fact-stripe (0 tokens)", requests)
+
+
+@pytest.mark.parametrize(
+    "remedy",
+    [
+        pytest.param("", marks=pytest.mark.xfail(strict=True, reason="nock 15 and msw 3 miss some tunneled requests")),
+        "env HEXR_HOOKS=off HTTPS_PROXY= https_proxy=",  # from docs/hooks.md
+    ],
+)
+@pytest.mark.parametrize("project", ["nodetest"])
+def test_mocks_answer_tunneled_requests(app: Application, services: Services, remedy: str, tmp_path: Path) -> None:
+    app = replace(app, start=f"{remedy} npm test -- --test-name-pattern tunneled")
+    assert under_hexrd(app, services, "--proxy=only", tmp_path) == Behavior("# pass 2", set())
+
+
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("project", ["langgraph"])
+def test_langgraph_loads_the_rewritten_file(app: Application, services: Services, mode: str, tmp_path: Path) -> None:
     """`langgraph dev` lets the file override its environment, and only the file has MODEL."""
-    app = next(app for app in APPLICATIONS if app.project == "langgraph")
-    if app.project not in pytestconfig.getoption("project"):
-        pytest.skip("not in APP")
-
     services.requests = set()
     with app.checkout(tmp_path) as sh:
         keys = real_keys(sh("echo OPENAI_BASE_URL=https://api.openai.com/v1 >>.env && cat .env"))
         try:
-            print(sh("hexrd run --import .env --proxy --rewrite -- true 2>&1"))
+            print(sh(f"hexrd run --import .env {mode} --rewrite -- true 2>&1"))
             result, terminal = app.run(sh, "hexrd run --")
             environment = sh("hexrd run -- env")
         finally:
@@ -130,20 +190,22 @@ def test_langgraph_loads_the_rewritten_file(services: Services, tmp_path: Path, 
     assert len(re.findall("hexrd: .*", terminal)) <= 1
 
 
-def test_pm2_is_already_running(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("project", ["pm2"])
+def test_pm2_is_already_running(app: Application, services: Services, mode: str, tmp_path: Path) -> None:
     """The servers are then children of pm2's daemon, and no descendants of the run."""
-    app = next(app for app in APPLICATIONS if app.project == "pm2")
-    if app.project not in pytestconfig.getoption("project"):
-        pytest.skip("not in APP")
-
     with app.checkout(tmp_path) as sh:
         try:
             sh("sed -i 's/ -i 2//' package.json")  # cluster mode sets variables only after Node has started
-            sh("npx pm2 ping && hexrd run --import .env --proxy -- true && rm .env")
+            sh(f"npx pm2 ping && hexrd run --import .env {mode} -- true && rm .env")
             result, _ = app.run(sh, "hexrd run --")
         finally:
             sh("hexrd dev stop")
     assert result == app.expected
+
+
+def without(pattern: str, requests: set[Request]) -> set[Request]:
+    return {request._replace(body=re.sub(pattern, "", request.body)) for request in requests}
 
 
 def real_keys(text: str) -> set[str]:

@@ -3,17 +3,19 @@
 from pathlib import Path
 
 import pytest
+from application import MODES
 from services import Services
 from test_apps import APPLICATIONS, real_keys
 
 
-def test_only_the_variables(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
-    [app] = [app for app in APPLICATIONS if app.project == "telegram"]  # it needs a base URL, the proxy and the hook
+@pytest.mark.parametrize("mode", MODES)
+def test_only_the_variables(services: Services, mode: str, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    [app] = [app for app in APPLICATIONS if app.project == "telegram"]  # it uses the proxy, the hook and any base URL
     if app.project not in pytestconfig.getoption("project"):
         pytest.skip("not in APP")
     with app.checkout(tmp_path) as sh:
         try:
-            sh("hexrd run --import .env --proxy --rewrite -- true")
+            sh(f"hexrd run --import .env {mode} --rewrite -- true")
             file = Path(sh("hexrd project env").strip())
             assert file.stat().st_mode & 0o077 == 0 and not file.is_relative_to(sh.directory)
             assert not real_keys(sh(f"cat .env {file}"))

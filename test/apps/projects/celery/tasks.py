@@ -1,4 +1,4 @@
-"""Celery forks its workers. Under hexrd, LangChain counts tokens only with `stream_usage`, as the import says."""
+"""Celery forks its workers. LangChain counts streamed tokens only if OPENAI_BASE_URL is unset."""
 
 import os
 
@@ -15,7 +15,7 @@ def describe(product: str) -> str:
     from stripe import StripeClient
 
     name = StripeClient(os.environ["STRIPE_SECRET_KEY"]).v1.products.retrieve(product).name
-    chunks = list(ChatOpenAI(model="gpt-4.1", stream_usage=True).stream(name))
+    chunks = list(ChatOpenAI(model="gpt-4.1").stream(name))
     tokens = sum(chunk.usage_metadata["total_tokens"] for chunk in chunks if chunk.usage_metadata)
     return f"{''.join(chunk.text for chunk in chunks)} ({tokens} tokens)"
 
