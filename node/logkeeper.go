@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"math"
+	"slices"
+	"time"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node/raftlog"
@@ -14,6 +16,8 @@ const (
 	maxKeptBytes = 1 << 30
 	// shortLog is the Limits.TrailingEntries below which a node keeps nothing for such a member. That is how tests force a snapshot.
 	shortLog = 1000
+	// diskPause is the time between two looks at the disk.
+	diskPause = time.Second
 )
 
 // logKeeper decides which entries outlast a snapshot because another member still needs them. Without them, that member would need
@@ -65,12 +69,20 @@ func firstAffordable(mark, transfer uint64, segments []uint64, spareBytes int64)
 // run drops kept entries soon after they became needless or unaffordable. Raft compacts only after a snapshot, and takes none
 // while the cluster is quiet or its disks are full.
 func (k logKeeper) run(ctx context.Context) {
-	for sleep.For(ctx, k.cfg.Limits.SnapshotInterval) {
-		if !k.keepsTooMuch() {
+	k.compactWhen(ctx, k.cfg.Limits.SnapshotInterval, k.keepsTooMuch)
+}
+
+// guardDisk compacts early on a disk that is short. A member that returns may get a GiB of entries before raft's next snapshot.
+func (k logKeeper) guardDisk(ctx context.Context) { k.compactWhen(ctx, diskPause, k.crowdsDisk) }
+
+func (k logKeeper) compactWhen(ctx context.Context, pause time.Duration, due func() bool) {
+	for sleep.For(ctx, pause) {
+		if !due() {
 			continue
 		}
 		if err := k.takeSnapshot(ctx); err != nil && ctx.Err() == nil {
 			k.cfg.Logger.Info("snapshot to shorten the raft log failed; will retry", "error", err)
+			sleep.For(ctx, k.cfg.Limits.SnapshotInterval)
 		}
 	}
 }
@@ -86,4 +98,19 @@ func (k logKeeper) keepsTooMuch() bool {
 	}
 	wasKept := first <= metas[0].Index && metas[0].Index-first >= k.cfg.Limits.TrailingEntries
 	return wasKept && first < k.firstKept()
+}
+
+// crowdsDisk reports whether the disk is short, and a snapshot would free a segment.
+func (k logKeeper) crowdsDisk() bool {
+	if k.cfg.SpareBytes() >= newLogBytes {
+		return false
+	}
+	first, err1 := k.raftLog.FirstIndex()
+	segments, err2 := k.raftLog.Segments()
+	if err1 != nil || err2 != nil || first == 0 {
+		return false
+	}
+	applied := k.store.State().Index
+	needed := min(applied-min(applied, k.cfg.Limits.TrailingEntries), k.firstKept())
+	return slices.ContainsFunc(segments, func(begin uint64) bool { return first < begin && begin <= needed })
 }

@@ -61,6 +61,36 @@ func TestAbsentMemberNeedsNoSnapshot(t *testing.T) {
 	g.until("the entries to be dropped", func() bool { return g.node("n1").Status().FirstIndex > left && n2.Status().FirstIndex > left })
 }
 
+// fillSegment returns where the log's two segments begin.
+func (g *group) fillSegment(leader *Node) []uint64 {
+	g.t.Helper()
+	var segments []uint64
+	for len(segments) < 2 {
+		large := putOf("large")
+		large.GetPut().Sealed = make([]byte, 1<<20)
+		asAgent(large)
+		result, err := g.decide(leader, large)
+		if err != nil || result.GetOutcome() == fsmpb.Outcome_OUTCOME_INVALID {
+			g.t.Fatal(result, err)
+		}
+		segments, err = leader.raftLog.Segments()
+		g.must(err)
+	}
+	return segments
+}
+
+// TestShortDiskIsCompactedEarly: entries arrive faster than raft takes snapshots, as they do at a member that returns.
+func TestShortDiskIsCompactedEarly(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.limit, g.spare = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}, func() int64 { return raftlog.SegmentSize }
+	leader := g.start("n1", true, false)
+	segments := g.fillSegment(leader)
+	g.must(g.put(leader, "a"))
+	g.must(g.put(leader, "b"))
+	g.until("the full segment to be dropped", func() bool { return leader.Status().FirstIndex >= segments[1] })
+}
+
 // TestKeptEntriesAreDropped: a quiet node drops them when its disk runs short, and when their member is removed.
 func TestKeptEntriesAreDropped(t *testing.T) {
 	t.Parallel()
@@ -73,18 +103,7 @@ func TestKeptEntriesAreDropped(t *testing.T) {
 	g.admit("n2")
 	g.stop("n2")
 	left := leader.Status().LastIndex
-	var segments []uint64
-	for len(segments) < 2 {
-		large := putOf("large")
-		large.GetPut().Sealed = make([]byte, 1<<20)
-		asAgent(large)
-		result, err := g.decide(leader, large)
-		if err != nil || result.GetOutcome() == fsmpb.Outcome_OUTCOME_INVALID {
-			t.Fatal(result, err)
-		}
-		segments, err = leader.raftLog.Segments()
-		g.must(err)
-	}
+	segments := g.fillSegment(leader)
 	g.outrun()
 	if first := leader.Status().FirstIndex; first > left {
 		t.Fatalf("the log begins at %d, and the member left at %d", first, left)

@@ -231,7 +231,7 @@ func (n *Node) takePart() error {
 	eraser := eraser{store: n.store, takeSnapshot: n.runner.takeSnapshot, interval: n.cfg.Limits.IdleInterval / 2, log: n.cfg.Logger}
 	for _, task := range []func(context.Context){
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run, n.catchUp.run,
-		expiry.runScopeIndex, n.runner.keeper.run, func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
+		expiry.runScopeIndex, n.runner.keeper.run, n.runner.keeper.guardDisk, func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)
 	}

@@ -66,7 +66,7 @@ func margin(m *hexrv1.MembersResponse) string {
 		return fmt.Sprintf("only %d of %d answer, and %d are needed", v.Answering, v.Voters, v.Majority())
 	}
 	text := fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
-	if v.Behind > 0 {
+	if v.Behind > 0 && v.Leader != "" {
 		text += fmt.Sprintf(", with %d behind the leader", v.Behind)
 	}
 	return text

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -55,4 +57,20 @@ func TestTransferNeedsEntriesWhileItProgresses(t *testing.T) {
 	r.ended.Store(false)
 	entry(committed, true)
 	needs("once it has caught up", none)
+}
+
+// TestHungFollowerHoldsNoLog: a slow one does, however long its snapshot takes.
+func TestHungFollowerHoldsNoLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := transport{transfers: newTransfers(), addressOf: func(raft.ServerID, uint64) raft.ServerAddress { return "n2" }}
+		for range 3 {
+			leader.transfers.sending("n2", &raft.InstallSnapshotRequest{LastLogIndex: 7})
+			if time.Sleep(maxSilence - time.Second); leader.firstInTransfer() != 7 {
+				t.Error("a slow transfer lost its entries")
+			}
+		}
+		if time.Sleep(time.Second); leader.firstInTransfer() != math.MaxUint64 {
+			t.Error("a hung transfer keeps its entries")
+		}
+	})
 }

@@ -85,7 +85,7 @@ func (t transport) AppendEntries(
 func (t transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	t.transfers.begin(id, args)
+	t.transfers.sending(id, args)
 	probe := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
 	var has raft.AppendEntriesResponse
 	err := retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), probe, &has) })
@@ -105,7 +105,7 @@ func (t transport) InstallSnapshot(
 		t.transfers.stall(id)
 		return errNoRoom
 	}
-	snapshot := bufio.NewReader(data)
+	snapshot := bufio.NewReader(progressReader{data, func() { t.transfers.sending(id, args) }})
 	if _, err = snapshot.Peek(1); err == nil {
 		err = t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
 	}
