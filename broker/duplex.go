@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// lingerTime is how long a caller may continue to send a body after its response. The caller is on this machine.
-const lingerTime = time.Second
+// After its response, a caller may continue to send its body for lingerTime, with pauses of up to lingerPause. Both are short,
+// because a chunked response ends only afterwards.
+const lingerTime, lingerPause = 5 * time.Second, time.Second
 
 // fullDuplex lets h answer before it has read a request's body, as a service does with a 401 or 429.
 //
@@ -62,12 +63,19 @@ func (b *duplexBody) linger(conn *http.ResponseController) {
 	if !b.started.Load() || b.complete.Load() {
 		return
 	}
-	if conn.SetReadDeadline(time.Now().Add(lingerTime)) != nil || conn.Flush() != nil {
+	if conn.SetReadDeadline(time.Now().Add(lingerPause)) != nil || conn.Flush() != nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	_, _ = io.Copy(io.Discard, b.source)
+	discarded := copyBuffers.Get()
+	defer copyBuffers.Put(discarded)
+	for began := time.Now(); time.Since(began) < lingerTime; {
+		if _, err := b.source.Read(discarded); err != nil {
+			break
+		}
+		_ = conn.SetReadDeadline(time.Now().Add(lingerPause))
+	}
 	b.source = nil
 }
 

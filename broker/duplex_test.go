@@ -8,16 +8,17 @@ import (
 	"net/http"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
-// TestEarlyResponse uses a client that sends its whole body, as far as it has one, and a connection without buffers.
+// TestEarlyResponse uses a slow client that sends its whole body, as far as it has one, and a connection without buffers.
 func TestEarlyResponse(t *testing.T) {
 	const large = 4 << 20
 	for name, c := range map[string]struct{ length, sent, read int }{
 		"a complete body keeps the connection": {large, large, large},
 		"a small rest":                         {200_000, 200_000, 1},
 		"a large rest":                         {large, large, 1},
-		"a client that stops sending":          {200_000, 2, 1},
+		"a client that stops sending":          {200_000, 4, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -31,7 +32,11 @@ func TestEarlyResponse(t *testing.T) {
 				}()
 				sent := make(chan error, 1)
 				go func() {
-					_, err := fmt.Fprintf(caller, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", c.length, make([]byte, c.sent))
+					_, err := fmt.Fprintf(caller, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", c.length)
+					for i := 0; i < 4 && err == nil; i++ {
+						time.Sleep(lingerPause / 2)
+						_, err = caller.Write(make([]byte, c.sent/4))
+					}
 					sent <- err
 				}()
 				resp, err := http.ReadResponse(bufio.NewReader(caller), nil)
