@@ -124,6 +124,13 @@ class Request(NamedTuple):
     body: str
 
 
+def canonical(body: str) -> str:
+    try:
+        return json.dumps(json.loads(body), sort_keys=True, separators=(",", ":"))
+    except ValueError:
+        return body
+
+
 class Services(TLSServer):
     def __init__(self, certificate: Path, key: Path) -> None:
         super().__init__("", Handler, certificate, key)
@@ -138,7 +145,7 @@ class Handler(BaseHTTPRequestHandler):
         host = self.headers["Host"].removesuffix(":443")
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         keys = tuple(name for name, key in KEYS.items() if key in f"{self.path} {self.headers} {body}")
-        self.server.requests.add(Request(self.command, host, self.path, keys, body))
+        self.server.requests.add(Request(self.command, host, self.path, keys, canonical(body)))
         required, reply = HOSTS[host]
         if required and required not in keys:
             self.send(401, {"error": "wrong key"})

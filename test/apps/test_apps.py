@@ -85,7 +85,8 @@ APPLICATIONS = [
         start="python research.py",
         result="cat report.md",
         expected="OpenAI knows: fact-page",
-        ignored=r"current date is [^.]+",
+        ignored=r'current date is [^.]+|"api_key":"tvly-\w+",',  # hexrd moves Tavily's key to a header on purpose
+        modes=("--proxy=only",),
     ),
     Application(
         "slack",
@@ -150,11 +151,12 @@ def test_same_under_hexrd(app: Application, services: Services, mode: str, tmp_p
     assert with_dotenv(app, services) == under_hexrd(app, services, mode, tmp_path)
 
 
-@pytest.mark.parametrize("project", ["celery"])
+@pytest.mark.parametrize("project", ["celery", "researcher"])
 def test_a_base_url_stops_langchain_counting_tokens(app: Application, services: Services, tmp_path: Path) -> None:
-    """Plain --proxy does change this application, but in nothing else."""
+    """Plain --proxy does change these applications, but in nothing else."""
     requests = without(',"stream_options":{"include_usage":true}', with_dotenv(app, services).requests)
-    assert under_hexrd(app, services, "--proxy", tmp_path) == Behavior("OpenAI knows: fact-stripe (0 tokens)", requests)
+    result = app.expected.replace("(2 tokens)", "(0 tokens)")
+    assert under_hexrd(app, services, "--proxy", tmp_path) == Behavior(result, requests)
 
 
 @pytest.mark.parametrize(
