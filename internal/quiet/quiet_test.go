@@ -32,7 +32,7 @@ func TestLibrariesAreHeardWithoutTheirData(t *testing.T) {
 		"warnf":       func() { lib.Warnf("%s "+canary, canary) },
 		"errorf":      func() { lib.Errorf("%s "+canary, canary) },
 		"fatalf":      func() { defer constant(t); lib.Fatalf("%s "+canary, canary) },
-		"std":         func() { HTTPServer(logger).Printf("%s "+canary, canary) },
+		"std":         func() { log.New(lib, "", 0).Printf("%s "+canary, canary) },
 		"std panic":   func() { defer func() { _ = recover() }(); log.New(lib, "", 0).Panicf("%s "+canary, canary) },
 		"hclog":       func() { hc.Error(canary, canary, err) },
 		"hclog known": func() { hc.Warn("known", "error", err, canary, canary) },
