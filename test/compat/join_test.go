@@ -36,7 +36,7 @@ func TestReleasedNodeJoinsANewCluster(t *testing.T) {
 func joinAndLead(c cluster, nodes []*node, programs ...string) {
 	t, load := c.t, startLoad(c)
 	for _, program := range programs {
-		load.progress(5)
+		load.progress()
 		n := invite(c, nodes[0].ca, fmt.Sprint("n", len(nodes)+1))
 		n.start(program)
 		nodes = append(nodes, n)
@@ -48,7 +48,7 @@ func joinAndLead(c cluster, nodes []*node, programs ...string) {
 		})
 		c.lead(n)
 	}
-	load.progress(5)
+	load.progress()
 	load.c = c
 	load.verify()
 }

@@ -77,8 +77,9 @@ func (l *load) readBack(ctx context.Context, path string) error {
 	return nil
 }
 
-// progress waits until one writer has made this many more puts. Each is a log entry of its own.
-func (l *load) progress(puts uint64) {
+// progress waits until one writer has made a few more puts. Each is a log entry of its own.
+func (l *load) progress() {
+	const puts = 5
 	l.c.t.Helper()
 	goal := l.acked[0].Load() + puts
 	testcluster.Until(l.c.t, "the load to make progress", func() bool { return l.acked[0].Load() >= goal || l.failed.Load() })

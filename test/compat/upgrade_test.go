@@ -27,7 +27,7 @@ func TestRollingUpgrade(t *testing.T) {
 			testcluster.Until(t, other.id+" to compact its log", func() bool { return other == n || other.firstIndex() > status.GetLastIndex()+1 })
 		}
 		n.start(program)
-		load.progress(5)
+		load.progress()
 		c.auditRows()
 	}
 
@@ -56,7 +56,7 @@ func TestRollingUpgrade(t *testing.T) {
 		c.lead(n)
 		n.Stop()
 		n.start(current(t))
-		load.progress(5)
+		load.progress()
 		c.auditRows()
 	}
 	c.compare("new-leads", before)

@@ -25,7 +25,7 @@ func TestProxyOnly(t *testing.T) {
 		{"shop", "hexrd project list; hexrd project list --output json", `dev/shop +only .*"proxy": ?true,\s*"proxy_only": ?true`},
 		{"shop", "hexrd run --proxy=T" + mode, plain},
 		{"shop", "hexrd run --proxy=0" + mode, "\n/bases\n$"},
-		{"shop", "hexrd run --proxy=onyl true || echo $?", "use only, true or false.*\n2\n$"},
+		{"shop", "hexrd run --proxy=both true || echo $?", "use only, true or false.*\n2\n$"},
 		{"shop", "hexrd run --import /dev/null --proxy only -- true || hexrd run" + mode, "equals sign.*" + only},
 		{"linked", "hexrd project link dev/shop; hexrd run" + mode, only},
 		{"linked", "hexrd project link dev/shop --proxy; hexrd run" + mode, plain},
