@@ -113,8 +113,16 @@ test-race: compile ## Run the Go tests of make test under the race detector
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
 	$(MAKE) jepsen-short SEED=11
+	$(MAKE) compile
+	$(MAKE) -j2 test-release-clusters test-release-clients
+
+# Most of these steps leave a core idle, so the two lists run side by side. Only the second one uses apt and micromamba.
+.PHONY: test-release-clusters test-release-clients
+test-release-clusters:
 	$(MAKE) test-long
 	$(MAKE) test-compat
+
+test-release-clients:
 	$(MAKE) fuzz-short
 	$(MAKE) test-ui
 	$(MAKE) test-dotenv
