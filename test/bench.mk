@@ -1,0 +1,59 @@
+COMMIT = $$(git rev-parse --short HEAD)$$(git diff --quiet HEAD -- '*.go' go.mod || echo +)
+OUT ?= $(TOOLS)/bench.json
+LARGE := $(if $(FULL),--secrets 1000000 --rows 10000000)
+
+.PHONY: bench-tables
+bench-tables: build
+	$(GO) build -o $(TOOLS)/bench-tables ./test/bench/tables
+
+.PHONY: bench
+bench: bench-tables ## Measure the standard table into docs/performance.md and OUT (FULL=1: the large store)
+	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
+
+.PHONY: bench-release
+bench-release: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure gets and puts beside those of 0.3.0, into docs/performance.md
+	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-release.json
+
+.PHONY: bench-etcd
+bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
+	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
+	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
+
+.PHONY: bench-broker
+bench-broker: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.3.0, into docs/performance.md
+	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
+
+.PHONY: bench-start
+bench-start: $(TOOLS)/releases/4249669b/hexrd $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside 0.3.0 and dotenv run, into docs/performance.md
+	$(TOOLS)/bench-tables start --released $< --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-start.json
+
+.PHONY: bench-failover
+bench-failover: FAILOVERS ?= 100
+bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into docs/performance.md (needs root, haproxy and iptables)
+	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-failover.json
+
+.PHONY: bench-streams
+bench-streams: bench-tables ## Measure the memory of 200 brokered streams with large request bodies, into docs/performance.md
+	$(TOOLS)/bench-tables streams --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-streams.json
+
+.PHONY: bench-growth
+bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
+	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json
+
+.PHONY: bench-catchup
+bench-catchup: bench-tables ## Measure a follower's return after 100,000 missed entries, into docs/performance.md
+	$(TOOLS)/bench-tables catchup --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-catchup.json
+
+.PHONY: bench-disk
+bench-disk: bench-tables ## Measure disk use over simulated weeks with an archived audit, into docs/performance.md
+	$(GO) build -tags hexrdfault -o $(TOOLS)/hexrd-faulty ./cmd/hexrd
+	$(TOOLS)/bench-tables disk --hexrd $(TOOLS)/hexrd-faulty --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-disk.json
+
+.PHONY: bench-go
+bench-go: ## Run the benchmarks of packages
+	$(GO) test -run '^$$' -bench . ./...
+
+.PHONY: bench-python
+bench-python: ## Measure what the Python SDK costs, in the environment of test-python
+	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/get.py
+	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/first_secret.py
