@@ -23,7 +23,6 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import jwt
-from moto.server import ThreadedMotoServer
 
 from .fakes import ANSWERS, certified
 
@@ -68,7 +67,7 @@ def verify(token: str, issuer: Path, audience: str) -> dict[str, Any]:
 class Clouds:
     issuer: Path
     environment: dict[str, str]  # leads programs here
-    moto: str  # S3 without a check, to put files
+    moto: str = ""  # the URL of S3 without a check, once a test has started it
     lifetime: int = 3600  # seconds, at most, of what is given out
     exchanged: list[dict[str, Any]] = field(default_factory=list)  # the claims of tokens that were taken
     refused: list[str] = field(default_factory=list)
@@ -246,16 +245,14 @@ class Handler(BaseHTTPRequestHandler):
 
 @contextmanager
 def clouds(issuer: Path, directory: Path) -> Iterator[Clouds]:
-    """Runs the server, and S3 behind it. directory gets its certificate."""
+    """Runs the server. directory gets its certificate."""
     tls, authority = certified(directory / "clouds", HOSTS)
-    moto = ThreadedMotoServer("127.0.0.1", port=0, verbose=False)
-    moto.start()
     server = ThreadingHTTPServer(("127.0.0.1", 0), type("_", (Handler,), {"tls": tls}))
     server.daemon_threads = True
     url = f"http://127.0.0.1:{server.server_address[1]}"
     names = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "AWS_CA_BUNDLE", "CLOUDSDK_CORE_CUSTOM_CA_CERTS_FILE")
     environment = dict.fromkeys(("HTTPS_PROXY", "https_proxy"), url) | dict.fromkeys(names, str(authority))
-    state = Clouds(issuer, environment, "http://{}:{}".format(*moto.get_host_and_port()))
+    state = Clouds(issuer, environment)
     server.RequestHandlerClass.state = state  # type: ignore[attr-defined]
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
     thread.start()
@@ -265,4 +262,3 @@ def clouds(issuer: Path, directory: Path) -> Iterator[Clouds]:
         server.shutdown()
         server.server_close()
         thread.join()
-        moto.stop()

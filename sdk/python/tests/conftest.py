@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import itertools
 import os
 from collections.abc import Callable, Iterator
@@ -36,7 +37,15 @@ os.environ.update(NO_TELEMETRY)
 
 pytest_plugins = ["pytester"]
 
+# Flags for a pytest that a test starts. LangSmith's plugin would take most of its time.
+INNER_PYTEST = ("-p", "no:cacheprovider", "-p", "no:langsmith_plugin")
+
 BecomeFn = Callable[..., str]
+
+
+def pytest_collection_finish() -> None:
+    """Hides the imported libraries from the garbage collector. On a busy machine, a pass over them stops a test for seconds."""
+    gc.freeze()
 
 
 @pytest.fixture(scope="session")

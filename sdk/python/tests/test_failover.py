@@ -368,6 +368,7 @@ def test_a_node_that_is_lost_with_a_change_may_have_applied_it(
     assert lost.value.reason == "OUTCOME_UNKNOWN"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["tasks", "threads"])
 def test_a_burst_of_a_thousand(become: Callable[..., str], agent: str, kind: str) -> None:
     """On a client that has no connection yet. The calls share a few, and the client needs some of its own."""

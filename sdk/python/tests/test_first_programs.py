@@ -103,6 +103,7 @@ def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Newcomer]:
         yield Newcomer(laptop)
 
 
+@pytest.mark.long
 def test_in_an_empty_directory(user: Newcomer) -> None:
     with provider() as model:  # the page's keys are readable, so no broker leads to the laptop's stand-in
         said = user.run_the_page(f"env OPENAI_BASE_URL={model.url}/v1 python agent.py")
@@ -115,6 +116,7 @@ def test_in_an_empty_directory(user: Newcomer) -> None:
     assert "RESEARCH_DB_KEY" in user.sh("hexrd list --scope researcher")
 
 
+@pytest.mark.long
 def test_after_the_readmes_import(user: Newcomer) -> None:
     user.import_key()
     with provider() as model:  # for the runs as another agent, which has no hidden key
@@ -149,6 +151,7 @@ def test_a_hidden_key_without_a_placeholder(user: Newcomer) -> None:
     assert user.sh(run.replace("...", "python agent.py")).endswith("hexr~keys~crm\n")
 
 
+@pytest.mark.long
 def test_pytest_as_the_launcher(user: Newcomer) -> None:
     user.import_key()
     user.sh("echo search-4711 | hexrd put SEARCH_KEY --scope researcher")

@@ -33,6 +33,8 @@ from hexr import (
 )
 from hexr.vault import secrets_batch
 
+from .conftest import INNER_PYTEST
+
 SENTINEL = "sk-sentinel-5d1c7e"
 
 
@@ -226,7 +228,7 @@ def test_showlocals(vault: VaultClient, pytester: pytest.Pytester) -> None:
         """
     )
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "--showlocals", "-p", "no:cacheprovider", "-vv", "--assert=plain"],
+        [sys.executable, "-m", "pytest", "--showlocals", *INNER_PYTEST, "-vv", "--assert=plain"],
         capture_output=True,
         text=True,
         cwd=pytester.path,

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import anthropic
-import langchain_openai
 import openai
 import pydantic
 import pytest
@@ -301,6 +300,8 @@ def test_streams(keys: None, server: Provider, spans: Spans, name: str) -> None:
 
 
 def test_a_client_is_observed_and_stays_what_it_is(server: Provider, spans: Spans) -> None:
+    import langchain_openai
+
     client = openai.OpenAI(api_key=KEY, base_url=server.url)
     assert hexr_llm(client) is client
 

@@ -8,7 +8,9 @@ import pytest
 
 from hexr import InvalidRequestError, VaultClient
 
-SESSION = ("-p", "no:cacheprovider", "-W", "error")
+from .conftest import INNER_PYTEST
+
+SESSION = (*INNER_PYTEST, "-W", "error")
 
 
 def test_a_real_vault(pytester: pytest.Pytester) -> None:

@@ -83,6 +83,7 @@ def test_a_child_forgets_the_cache(become: Callable[..., str], agent: str) -> No
             pass
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_forks_among_threads(vault: VaultClient, kind: str) -> None:
     """Children of a process whose other threads are in the middle of calls and of handshakes,

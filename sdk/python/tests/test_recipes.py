@@ -13,14 +13,14 @@ from pathlib import Path
 
 import pytest
 from dotenv import dotenv_values
-from fastapi.testclient import TestClient
 
 from hexr import _default
 from hexr import vault as functions
 from hexr.testing import DevCluster
 
-from .conftest import REPOSITORY
+from .conftest import INNER_PYTEST, REPOSITORY
 from .fakes import Provider, provider
+from .laptop import open_laptop
 
 SDK = REPOSITORY / "sdk" / "python"
 RECIPES = SDK / "examples" / "recipes"
@@ -36,6 +36,7 @@ def server(become: Callable[..., str]) -> Iterator[Provider]:
         yield running
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["langchain_agent", "langgraph_graph", "openai_agents", "pydantic_ai_agent", "notebook"])
 def test_agents(cluster: DevCluster, server: Provider, name: str) -> None:
     program = str(RECIPES / f"{name}.py")
@@ -82,13 +83,13 @@ def test_a_dotenv_file(cluster: DevCluster, agent: str, tmp_path: Path) -> None:
     assert {name: found.get(name) for name in expected} == expected
 
 
-def test_a_key_that_only_brokers_use(cluster: DevCluster, agent: str, tmp_path: Path) -> None:
+@pytest.mark.long
+def test_a_key_that_only_brokers_use(tmp_path_factory: pytest.TempPathFactory) -> None:
     """The notebook needs no key of its own. Where the broker doesn't reach OpenAI, it says so itself."""
-    file = tmp_path / ".env"
-    file.write_text("OPENAI_API_KEY=sk-real-1234\nSEARCH_KEY=four\n")
-    notebook = str(RECIPES / "notebook.py")
-    done = cluster.run(agent, cluster.program, "run", "--import", str(file), "--", sys.executable, notebook)
-    assert "(UPSTREAM" in done.stderr or "openai answered 401" in done.stderr, done.stderr
+    with open_laptop(tmp_path_factory.mktemp("home")) as laptop:
+        del laptop.env["HEXRD_UPSTREAM_CA"]  # the broker no longer trusts the stand-in
+        (laptop.home / ".env").write_text("OPENAI_API_KEY=sk-real-1234\nSEARCH_KEY=four\n")
+        assert "(UPSTREAM" in laptop.sh(f"hexrd run --import .env -- python '{RECIPES}/notebook.py'", status=1).stderr
 
 
 def test_naming_keys_after_an_import(cluster: DevCluster, agent: str, tmp_path: Path) -> None:
@@ -109,6 +110,8 @@ for secret in ("OPENAI_API_KEY", "OTHER"):
 
 
 def test_fastapi(server: Provider) -> None:
+    from fastapi.testclient import TestClient
+
     app = runpy.run_path(str(RECIPES / "fastapi_app.py"))["app"]
     with TestClient(app) as client:
         assert client.get("/search?query=x").json() == {"found": "results for x, found with a key of 4 characters"}
@@ -123,7 +126,7 @@ async def _close() -> None:
 
 def test_pytest() -> None:
     """Without a cluster."""
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", str(RECIPES / "test_agent.py")]
+    command = [sys.executable, "-m", "pytest", "-q", *INNER_PYTEST, str(RECIPES / "test_agent.py")]
     done = subprocess.run(command, cwd=RECIPES, capture_output=True, text=True, check=False)
     assert "1 passed" in done.stdout, done.stdout
 

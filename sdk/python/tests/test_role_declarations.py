@@ -16,9 +16,6 @@ from unittest import mock
 
 import attrs
 import pytest
-from langchain_core.runnables import RunnableLambda
-from langchain_core.tools import BaseTool, StructuredTool
-from langgraph.graph import StateGraph
 
 from hexr import IdentityError, _telemetry, hexr_agent, vault
 from hexr.testing import DevCluster
@@ -143,6 +140,8 @@ def test_a_frozen_object_with_slots() -> None:
 
 
 def test_a_langchain_tool_class() -> None:
+    from langchain_core.tools import BaseTool
+
     @as_writer
     class Publish(BaseTool):
         name: str = "publish"
@@ -160,6 +159,9 @@ def test_a_langchain_tool_class() -> None:
 
 
 def test_a_chain_keeps_its_role_in_a_longer_chain_or_a_graph() -> None:
+    from langchain_core.runnables import RunnableLambda
+    from langgraph.graph import StateGraph
+
     step = RunnableLambda(lambda seen: [*seen, who()])
     chain, writers = as_writer(step | step | step), ["writer"] * 3
     assert (step | chain | step).invoke([]) == ["main", *writers, "main"]
@@ -170,6 +172,8 @@ def test_a_chain_keeps_its_role_in_a_longer_chain_or_a_graph() -> None:
 
 
 def test_a_converted_tool_keeps_its_role() -> None:
+    from langchain_core.tools import StructuredTool
+
     def publish(text: str) -> str:
         """Publishes."""
         return who()

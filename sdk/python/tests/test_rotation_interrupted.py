@@ -194,6 +194,7 @@ while True:
 """
 
 
+@pytest.mark.long
 def test_rotators_and_nodes_are_killed(monkeypatch: pytest.MonkeyPatch) -> None:
     """At random points: a reader never fails and never goes back, and the end is one version."""
     seed = random.randrange(1 << 32)

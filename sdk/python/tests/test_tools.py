@@ -13,10 +13,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import boto3
 import pytest
-from azure.storage.blob import BlobServiceClient
-from google.cloud import storage
 
 from hexr import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, hexr_agent, hexr_tool
 from hexr import vault as functions
@@ -24,37 +21,28 @@ from hexr.testing import DevCluster
 
 from .clouds import Clouds, clouds
 from .conftest import REPOSITORY
+from .test_cloud_roles import ACCOUNT, grant, run
 
-ROLE = "arn:aws:iam::123456789012:role/reports"
-POOL = "projects/1/locations/global/workloadIdentityPools/hexrd/providers/hexrd"
-ACCOUNT = "reports@acme.iam.gserviceaccount.com"
+pytestmark = pytest.mark.long  # `make test` collects this file without the clouds' SDKs, so only functions import them
+
 ACCOUNT_URL = "https://acme.blob.core.windows.net"
-ROLES = {
-    "cloud/aws": ["--role", ROLE, "--region", "eu-west-1"],
-    "cloud/gcp": ["--gcp-provider", POOL, "--project", "acme"],
-    "cloud/gcp-account": ["--gcp-provider", POOL, "--project", "acme", "--service-account", ACCOUNT],
-    "cloud/azure": ["--azure-tenant", "my-tenant", "--client-id", "my-client"],
-    "OPENAI_API_KEY": ["--identity-provider", "idp", "--service-account", "account"],
-    "ANTHROPIC_API_KEY": ["--federation-rule", "rule", "--organization", "org", "--service-account", "account"],
-}
 
 
 @pytest.fixture(scope="session")  # moto's buckets outlive its server, and xdist may come back to this module
 def server(cluster: DevCluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Clouds]:
     """Clouds that trust the cluster's issuer."""
+    import boto3
+    from moto.server import ThreadedMotoServer
+
+    moto = ThreadedMotoServer("127.0.0.1", port=0, verbose=False)
+    moto.start()
     with clouds(cluster.issuer, tmp_path_factory.mktemp("clouds")) as running:
+        running.moto = "http://{}:{}".format(*moto.get_host_and_port())
         s3 = boto3.client("s3", "eu-west-1", endpoint_url=running.moto, aws_access_key_id="x", aws_secret_access_key="x")
         s3.create_bucket(Bucket="reports", CreateBucketConfiguration={"LocationConstraint": "eu-west-1"})
         s3.put_object(Bucket="reports", Key="sales.csv", Body=b"all is well")
         yield running
-
-
-def grant(cluster: DevCluster, agent: str, path: str, *flags: str) -> None:
-    """A provisioner gives the agent a cloud role."""
-    provisioner = f"/hexr/provisioner/{agent.partition('/')[0]}/ann"
-    command = [cluster.program, "cloud", "put", path, "--agent", agent, *ROLES[path], *flags]
-    done = cluster.run(provisioner, *command)
-    assert done.returncode == 0, done.stderr
+    moto.stop()
 
 
 @pytest.fixture
@@ -65,15 +53,27 @@ def me(server: Clouds, become: Callable[..., str], agent: str, monkeypatch: pyte
     return become(agent)
 
 
+def first_bucket(credentials: Any) -> str:
+    from google.cloud import storage
+
+    return next(iter(storage.Client("acme", credentials).list_buckets())).name
+
+
+def first_container(credential: Any) -> str:
+    from azure.storage.blob import BlobServiceClient
+
+    return next(BlobServiceClient(ACCOUNT_URL, credential).list_containers()).name
+
+
 # For each tool: a call that a program makes, and the answer that it expects.
 USES: dict[str, tuple[Callable[[Any], Any], Any]] = {
     "aws": (lambda session: session.client("sqs").list_queues()["ResponseMetadata"]["HTTPStatusCode"], 200),
     "aws_s3": (lambda s3: s3.get_object(Bucket="reports", Key="sales.csv")["Body"].read(), b"all is well"),
-    "gcp": (lambda credentials: next(iter(storage.Client("acme", credentials).list_buckets())).name, "reports"),
+    "gcp": (first_bucket, "reports"),
     "gcp_storage": (lambda client: [bucket.name for bucket in client.list_buckets()], ["reports"]),
     "gcp_bigquery": (lambda bigquery: [data.dataset_id for data in bigquery.list_datasets()], ["reports"]),
     "gcp_vertexai": (lambda ai: ai.models.generate_content(model="m", contents="Hi").text, "All is well."),
-    "azure": (lambda credential: next(BlobServiceClient(ACCOUNT_URL, credential).list_containers()).name, "reports"),
+    "azure": (first_container, "reports"),
     "azure_storage": (lambda blobs: [container.name for container in blobs.list_containers()], ["reports"]),
     "azure_cosmosdb": (lambda cosmos: [data["id"] for data in cosmos.list_databases()], ["reports"]),
     "azure_openai": (
@@ -191,36 +191,7 @@ def test_each_token_has_its_audit_row(cluster: DevCluster, server: Clouds, me: s
     assert me in found["caller"]
 
 
-@pytest.mark.parametrize(("resources", "tool"), [(["gcp_storage"], "aws_s3"), ("aws_s3", "aws")])
-def test_resources_limit_a_program(me: str, resources: object, tool: str) -> None:
-    tenant, _, name = me.partition("/")
-
-    @hexr_agent(name=name, tenant=tenant, resources=resources)
-    def main() -> None:
-        hexr_tool(tool)
-
-    with pytest.raises(AccessDeniedError, match="resources="):
-        main()
-
-
-def test_wrong_names_and_missing_libraries(monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(InvalidRequestError, match="aws_s3, aws_ec2"):
-        hexr_tool("s3")
-    monkeypatch.delitem(sys.modules, "hexr._cloud.aws", raising=False)
-    monkeypatch.setitem(sys.modules, "boto3", None)
-    with pytest.raises(InvalidRequestError, match=r"pip install 'hexr\[aws\]'"):
-        hexr_tool("aws_s3")
-
-
-# Programs that know nothing of hexrd, under `hexrd run --cloud`. Keys that the environment had would be used first.
-KEYS = {
-    "AWS_ACCESS_KEY_ID": "old",
-    "AWS_SECRET_ACCESS_KEY": "old",
-    "AWS_PROFILE": "old",
-    "AZURE_CLIENT_SECRET": "old",
-    "AZURE_TOKEN_CREDENTIALS": "dev",
-    "ANTHROPIC_API_KEY": "old",
-}
+# Programs that know nothing of hexrd, under `hexrd run --cloud`.
 PROGRAMS = {
     "cloud/aws": "import boto3; print(boto3.client('s3').list_buckets()['Buckets'][0]['Name'])",
     "cloud/gcp": "from google.cloud import storage; print(next(iter(storage.Client().list_buckets())).name)",
@@ -233,14 +204,6 @@ import anthropic
 asked = {'model': 'm', 'max_tokens': 9, 'messages': [{'role': 'user', 'content': 'Hi'}]}
 print(anthropic.Anthropic().messages.create(**asked).content[0].text)""",
 }
-
-
-def run(cluster: DevCluster, server: Clouds, agent: str, path: str, *command: str) -> str:
-    """What a program prints under `hexrd run --cloud`."""
-    env = server.environment | KEYS
-    done = cluster.run(agent, cluster.program, "run", "--cloud", path, "--", *command, env=env)
-    assert done.returncode == 0, done.stderr
-    return done.stdout.strip()
 
 
 @pytest.mark.parametrize("path", PROGRAMS)
@@ -269,36 +232,6 @@ def test_command_lines(
         pytest.skip("it is not installed")
     grant(cluster, agent, path)
     assert run(cluster, server, agent, path, *command).endswith(("sales.csv", "gs://reports/"))
-
-
-def test_the_token_is_private_and_goes_with_the_program(cluster: DevCluster, server: Clouds, agent: str) -> None:
-    grant(cluster, agent, "cloud/azure")
-    show = "f=$AZURE_FEDERATED_TOKEN_FILE; ls -ld $(dirname $f) $f | cut -c1-10; echo $f"
-    folder, file, name = run(cluster, server, agent, "cloud/azure", "sh", "-c", show).splitlines()
-    assert (folder, file) == ("drwx------", "-rw-------")
-    assert not Path(name).parent.exists()
-
-
-ASK = """
-import asyncio, sys
-from hexr import async_hexr_llm, hexr_llm
-asked = {"provider": sys.argv[1], "model": "m", "prompt": "Hi"}
-print(hexr_llm(**asked), asyncio.run(async_hexr_llm(**asked)))
-"""
-
-
-@pytest.mark.parametrize("provider", ["openai", "anthropic"])
-def test_a_role_takes_the_place_of_a_key(cluster: DevCluster, server: Clouds, agent: str, provider: str) -> None:
-    path = f"{provider.upper()}_API_KEY"
-    grant(cluster, agent, path)
-    exchanged = len(server.exchanged)
-    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment)
-    assert done.stdout == "All is well. All is well.\n", done.stderr
-    assert [claims["role"] for claims in server.exchanged[exchanged:]] == [path, path]
-    grant(cluster, agent, path, "--audience", "https://elsewhere.example")
-    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment)
-    assert "check that it trusts the cluster's issuer" in done.stderr
-    assert server.refused[-1] == "InvalidAudienceError"
 
 
 @pytest.mark.parametrize("block", [0, 1])
