@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -13,9 +14,11 @@ from pathlib import Path
 
 import httpx
 
+from hexr.testing import find_hexrd
+
 from .conftest import REPOSITORY
 from .laptop import Laptop, open_laptop
-from .test_readme import TYPED, commands_in
+from .test_readme import CLUSTER, TYPED, VENV, commands_in
 from .test_tutorial import KEY
 
 OTHER_KEY, NEW_KEY = "Vb7Qm2Xc9Lk4Zt6Rw1Ny8Hd3Jf5Gs0Pa", KEY.replace("Zq8", "New")
@@ -73,8 +76,9 @@ def test_a_first_visit(tmp_path: Path) -> None:
     (shop / "agent.py").write_text(AGENT)
     with open_laptop(tmp_path) as laptop:
         laptop.env |= go | {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.environ["PIP_FIND_LINKS"]}
-        laptop.env["PATH"] = f"{tmp_path}/venv/bin:{go['GOROOT']}/bin:{os.defpath}"
-        laptop.sh(f"go telemetry off; {sys.executable} -m venv venv; pip install --no-compile openai; ! command -v hexrd")
+        laptop.env["PATH"] = f"{go['GOROOT']}/bin:{os.defpath}"
+        laptop.env["PATH"] = laptop.sh(VENV.replace("python3", sys.executable) + " && printenv PATH").stdout.strip()
+        laptop.sh("go telemetry off; pip install --no-compile openai; ! command -v hexrd")
 
         for command in filter(TYPED.__contains__, commands_in("README.md")):
             if command.startswith("hexrd hide"):  # until now, the call would not pass through hexrd to the stand-in
@@ -89,3 +93,10 @@ def test_a_first_visit(tmp_path: Path) -> None:
 
         assert laptop.sh("cd shop; hexrd run -- python agent.py").stdout.count("hexr~") == 2
         assert [key for key, _ in laptop.received] == [KEY, KEY, KEY, OTHER_KEY, NEW_KEY, OTHER_KEY]
+
+
+def test_a_cluster_grows(tmp_path: Path) -> None:
+    *steps, status = commands_in("README.md", CLUSTER)
+    script = "\n".join(["trap 'kill $(jobs -p); wait' EXIT", *steps, f"until {status} | grep 'more of 4'; do :; done"])
+    laptop = Laptop(tmp_path, {"HOME": str(tmp_path), "PATH": f"{Path(find_hexrd()).parent}:{os.defpath}"})
+    assert "more of 4" in laptop.sh(f"timeout 200 bash -ec {shlex.quote(script)}").stdout

@@ -18,13 +18,18 @@ TYPED = {
     "hexrd audit summary": r"OPENAI_API_KEY",
     "hexrd ui": r"http://127.0.0.1",
 }
+# release_readme.py also runs this command, and those under this heading.
+VENV = "python3 -m venv ~/.venvs/hexrd && . ~/.venvs/hexrd/bin/activate"
+CLUSTER = "Grow a cluster"
 # The first runs this test, and `make test-sandbox-agents` runs the second.
 ELSEWHERE = {"make test", "hexrd run --sandbox -- claude"}
 
 
-def commands_in(page: str) -> list[str]:
+def commands_in(page: str, heading: str = "") -> list[str]:
     """A page's command lines, without comments: indented, in a shell block, or quoted in a sentence with a program after --."""
     text = (REPOSITORY / page).read_text(encoding="utf-8")
+    if heading:
+        text = text.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
     text = re.sub(r"(?ms)^```(python|text)\n.*?^```$", "", text)
     text = re.sub(r"(?ms)^```\w*\n(.*?)^```$", lambda block: re.sub(r"(?m)^", "    ", block[1]), text)
     text = "\n\n".join(paragraph for paragraph in text.split("\n\n") if "──" not in paragraph)  # diagrams
@@ -33,5 +38,5 @@ def commands_in(page: str) -> list[str]:
 
 
 def test_no_command_is_untested() -> None:
-    guide = set(commands_in("docs/machines.md")) - set(TYPED)  # `make test-machines` follows it
-    assert set(commands_in("README.md")) - guide - ELSEWHERE == set(TYPED)
+    cluster = set(commands_in("README.md", CLUSTER))
+    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, *TYPED}
