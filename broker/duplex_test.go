@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,12 +25,14 @@ func TestEarlyResponse(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				caller, server := net.Pipe()
 				defer func() { _ = caller.Close() }()
-				go func() {
+				var running sync.WaitGroup
+				t.Cleanup(running.Wait) // the server's shutdown needs the clock, which stops when the test returns
+				running.Go(func() {
 					_ = serve(t.Context(), &oneConn{conn: server, closed: make(chan struct{})}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 						_, _ = io.CopyN(io.Discard, r.Body, int64(c.read))
 						http.Error(w, "slow down", http.StatusTooManyRequests)
 					}))
-				}()
+				})
 				sent := make(chan error, 1)
 				go func() {
 					_, err := fmt.Fprintf(caller, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", c.length)
