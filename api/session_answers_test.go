@@ -169,7 +169,8 @@ func TestSessionUnread(t *testing.T) {
 	})
 	testcluster.Until(t, "the calls of that session to end", func() bool {
 		reason := reads.ask(hexrv1.Vault_Get_FullMethodName, &hexrv1.GetRequest{Path: "k"}, &hexrv1.GetResponse{})
-		if reason != "" && reason != "TOO_MANY_IN_FLIGHT" {
+		crowdedOut := reason == "TOO_MANY_IN_FLIGHT" || reason == "VALUE_NOT_SENT" // they fill the caller's limit, or this get's batch
+		if reason != "" && !crowdedOut {
 			t.Fatalf("a get that is read is answered %q", reason)
 		}
 		return reason == ""
