@@ -13,6 +13,8 @@ import (
 	"sync"
 
 	"golang.org/x/oauth2"
+
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 // Provider is an OpenID provider on loopback that signs people in without a page. It requires PKCE, and accepts each code and
@@ -36,7 +38,7 @@ func Serve(dir, clientID string) *Provider {
 	p.Env = []string{"SSL_CERT_FILE=" + p.CAFile, "BROWSER=" + browser}
 	server.StartTLS()
 	must(0, os.WriteFile(p.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	must(0, os.WriteFile(browser, []byte("#!/bin/sh\nexec curl -qsL --noproxy '*' --cacert '"+p.CAFile+"' \"$1\"\n"), 0o700)) //nolint:gosec // a script
+	must(0, testdisk.WriteExecutable(browser, []byte("#!/bin/sh\nexec curl -qsL --noproxy '*' --cacert '"+p.CAFile+"' \"$1\"\n")))
 	return p
 }
 

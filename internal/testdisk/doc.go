@@ -1,2 +1,2 @@
-// Package testdisk gives tests a disk that is small enough to fill.
+// Package testdisk gives tests a disk that is small enough to fill, and writes programs for them.
 package testdisk

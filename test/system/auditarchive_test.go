@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 // TestArchiveAndRetention is the life of an audit row: an auditor archives it, all nodes remove it a week later, and
@@ -28,7 +29,7 @@ func TestArchiveAndRetention(t *testing.T) {
 	}
 	program := filepath.Join(dir, "hexrd")
 	script := fmt.Sprintf("#!/bin/sh\nHEXRD_FAULT_CLOCK='%s' exec '%s' \"$@\"\n", clock, binary(t))
-	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
+	if err := testdisk.WriteExecutable(program, []byte(script)); err != nil {
 		t.Fatal(err)
 	}
 	d := newDrill(t, testcluster.StartProcesses(t, dev.Config{Program: program, SVIDTTL: 30 * 24 * time.Hour}))

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 // faultyNodes is a cluster whose nodes read their fault variables from a file when they start. The test's own
@@ -30,7 +31,7 @@ func startFaulty(t *testing.T, fault string, nodeArgs ...string) (*testcluster.P
 	f.fault(fault)
 	program := filepath.Join(own, "hexrd")
 	script := fmt.Sprintf("#!/bin/sh\nexec env $(cat '%s') '%s' \"$@\"\n", f.faults, binary(t))
-	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
+	if err := testdisk.WriteExecutable(program, []byte(script)); err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()

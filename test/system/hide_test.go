@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 const watchedKey = "acme_Zq8Lm2Xv7Rt4Kp9Wn3Yb6Hd"
@@ -42,7 +42,7 @@ func hideHome(t *testing.T) string {
 		"setup": fmt.Sprintf("key=%s; unset HTTPS_PROXY https_proxy\nexport HEXRD_UPSTREAM_CA=$HOME/ca.pem HEXRD_PRIVATE=127.0.0.1/32 "+
 			"HEXRD_CONNECT_TO=a.test:443=%s,b.test:443=%[2]s", watchedKey, service.Address),
 	} {
-		if err := os.WriteFile(filepath.Join(home, name), []byte(text), 0o700); err != nil {
+		if err := testdisk.WriteExecutable(filepath.Join(home, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
