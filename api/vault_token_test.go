@@ -157,14 +157,19 @@ func TestCloudTokens(t *testing.T) {
 			issue(node)
 		}
 	}
-	granted := c.Granted("token.issue")
-	if len(granted) != len(rows) || len(rows) != 5 {
-		t.Fatalf("%d tokens with %d rows in them, and the audit has %d", 5, len(rows), len(granted))
+	if len(rows) != 5 {
+		t.Fatalf("5 tokens name %d rows", len(rows))
 	}
-	for _, r := range granted {
-		if !rows[r.GetIndex()] || r.GetPath() != "cloud/aws" || r.GetDetail() != "role of aws for "+reports {
+	requests := map[string]bool{} // a request whose answer an election lost has a row too
+	for _, r := range c.Granted("token.issue") {
+		if requests[r.GetRequestId()] || r.GetPath() != "cloud/aws" || r.GetDetail() != "role of aws for "+reports {
 			t.Errorf("the audit has %v", r)
 		}
+		requests[r.GetRequestId()] = true
+		delete(rows, r.GetIndex())
+	}
+	if len(rows) > 0 {
+		t.Errorf("tokens name rows that the audit lacks: %v", rows)
 	}
 }
 

@@ -12,10 +12,11 @@ import (
 func TestForwardsAreCounted(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, 2)
-	if _, err := cluster.Client("/agent/acme/bot/main", "n2").Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if text := cluster.Metrics("n2"); !strings.Contains(text, `hexrd_forward_seconds_count{answer="OK"}`) {
-		t.Error("no forward is counted")
-	}
+	testcluster.Until(t, "a forward to be counted", func() bool {
+		follower := map[string]string{"n1": "n2", "n2": "n1"}[cluster.Leader()]
+		if _, err := cluster.Client("/agent/acme/bot/main", follower).Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(cluster.Metrics(follower), `hexrd_forward_seconds_count{answer="OK"}`)
+	})
 }

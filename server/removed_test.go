@@ -30,11 +30,10 @@ func removedNodeEnds(t *testing.T, leader string) {
 		m, err := c.Operator.Members(t.Context())
 		return err == nil && m.GetVoters() == 2
 	})
-	if c.Leader() != leader {
-		if _, err := c.Operator.TransferLeadership(t.Context(), leader); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testcluster.Until(t, leader+" to lead", func() bool {
+		now, _ := c.Operator.TransferLeadership(t.Context(), leader)
+		return now == leader
+	})
 	if err := c.Operator.RemoveMember(t.Context(), "n2"); err != nil {
 		t.Fatal(err)
 	}

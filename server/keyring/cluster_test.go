@@ -103,7 +103,7 @@ func TestKeyringThatWentBack(t *testing.T) {
 	if err := os.WriteFile(file, old, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	before := len(f.Granted("key.release"))
+	before, elections := len(f.Granted("key.release")), testcluster.CountElections(t, f.Operator)
 	f.StartNode("n3")
 	third := f.Client("/agent/acme/bot/main", "n3")
 	testcluster.Until(t, "n3 to open it again", func() bool {
@@ -113,7 +113,7 @@ func TestKeyringThatWentBack(t *testing.T) {
 		}
 		return err == nil && s.Text() == "v"
 	})
-	if after := f.Granted("key.release"); len(after) != before+1 || !strings.HasSuffix(after[before].GetDetail(), k.GetId()) {
+	if after := f.Granted("key.release")[before:]; len(after) == 0 || len(after) > 1+elections() || !strings.HasSuffix(after[0].GetDetail(), k.GetId()) {
 		t.Errorf("releases: %v", after)
 	}
 }

@@ -79,6 +79,7 @@ func TestRotationOfValueKeys(t *testing.T) {
 		t.Errorf("%d versions are under the first key", old.GetVersions())
 	}
 	testcluster.Until(t, "all members to hold the first key", func() bool { return len(f.key(old.GetId()).GetHeldBy()) == 3 })
+	elections := testcluster.CountElections(t, f.Operator)
 	k := f.rotate("value")
 	testcluster.Until(t, "the new key to be active", func() bool { return f.key(k.GetId()).GetState() == "active" })
 	testcluster.Until(t, "the old key to retire", func() bool { return f.key(old.GetId()).GetState() == "retired" })
@@ -112,7 +113,7 @@ func TestRotationOfValueKeys(t *testing.T) {
 		t.Errorf("releases of the key: %v", released)
 	}
 	for detail, n := range released {
-		if n != 1 {
+		if n > 1+elections() {
 			t.Errorf("%d releases of %q", n, detail)
 		}
 	}

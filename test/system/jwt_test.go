@@ -1,6 +1,7 @@
 package system
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -51,8 +52,18 @@ func newBearer(t *testing.T, dir, id string) *bearer {
 	return b
 }
 
-// call asks the node of a URL; empty: that of HEXR_VAULT_URL.
-func (b *bearer) call(method, node, path, body string) (int, string) {
+// call asks the node of a URL; empty: that of HEXR_VAULT_URL. During an election it retries, as docs/api.md says.
+func (b *bearer) call(method, node, path, body string) (status int, answer string) {
+	b.t.Helper()
+	key := rand.Text()
+	testcluster.Until(b.t, "an available node", func() bool {
+		status, answer = b.send(method, node, path, body, key)
+		return status != http.StatusServiceUnavailable
+	})
+	return status, answer
+}
+
+func (b *bearer) send(method, node, path, body, idempotencyKey string) (int, string) {
 	b.t.Helper()
 	if node == "" {
 		node = b.url
@@ -62,6 +73,7 @@ func (b *bearer) call(method, node, path, body string) (int, string) {
 		b.t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+b.token)
+	req.Header.Set("Idempotency-Key", idempotencyKey)
 	resp, err := b.http.Do(req)
 	if err != nil {
 		b.t.Fatal(err)
@@ -114,6 +126,9 @@ func TestJWTSVIDs(t *testing.T) {
 	for r, err := range auditor.AuditQuery(t.Context(), &hexrv1.QueryRequest{PageSize: 1000}) {
 		if err != nil {
 			t.Fatal(err)
+		}
+		if r.GetOutcome() == "replayed" { // its request ID has a row already
+			continue
 		}
 		rows[r.GetOperation()+" "+r.GetSvid()]++
 		if strings.HasPrefix(r.GetDetail(), "jwt_svid") {
@@ -195,7 +210,7 @@ func curl(t *testing.T, b *bearer, path string) {
 	if err != nil {
 		return
 	}
-	cmd := exec.CommandContext(t.Context(), program, "--silent", "--show-error", "--config", "-", "--cacert", b.ca, b.url+path)
+	cmd := exec.CommandContext(t.Context(), program, "--silent", "--show-error", "--retry", "7", "--config", "-", "--cacert", b.ca, b.url+path)
 	cmd.Stdin = strings.NewReader(`header = "Authorization: Bearer ` + b.token + `"`)
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), `"value":"sk-1"`) {
 		t.Errorf("curl: %v: %s", err, out)

@@ -142,7 +142,7 @@ func rotateWithFollowerAway(t *testing.T, bySnapshot bool, args ...string) {
 	if errs := s.run(operator, 5, "keys", "rotate", "value").stderr; !strings.Contains(errs, "hexrd keys status") {
 		t.Errorf("a second rotation: %s", errs)
 	}
-	releases := 1
+	releases, elections := 1, testcluster.CountElections(t, op)
 	if bySnapshot {
 		releases = 0
 		awaitCompaction(t, c, before.GetApplied())
@@ -162,7 +162,7 @@ func rotateWithFollowerAway(t *testing.T, bySnapshot bool, args ...string) {
 	took := time.Since(began)
 	t.Logf("done %s after n3 is back; %d puts", took.Round(time.Millisecond), l.stop())
 	for _, k := range keys {
-		if n := releasesTo(t, op, "n3", k.GetId()); n != releases {
+		if n := releasesTo(t, op, "n3", k.GetId()); n < releases || n > releases*(1+elections()) {
 			t.Errorf("%d releases of a %s key to n3, want %d", n, k.GetKind(), releases)
 		}
 	}

@@ -86,17 +86,26 @@ func neverStale(t *testing.T, rounds int) {
 			t.Fatalf("get %d: stale or failed: %v", i, err)
 		}
 	}
-	rows := map[string]int{}
+	// Each round has its own version. After an election, the client repeats a put under its request ID, and a get under a new one.
+	puts, read, gets := map[uint64]string{}, map[uint64]bool{}, map[string]bool{}
 	auditor := c.Client("/hexr/auditor/test")
 	query := &hexrv1.QueryRequest{Caller: "spiffe://" + c.TrustDomain() + "/agent/acme/reader/main", PageSize: 1000}
 	for r, err := range auditor.AuditQuery(t.Context(), query) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows[r.GetOperation()+" "+r.GetOutcome()]++
+		switch row, version, id := r.GetOperation()+" "+r.GetOutcome(), r.GetVersion(), r.GetRequestId(); {
+		case row == "put granted" && puts[version] == "":
+			puts[version] = id
+		case row == "put replayed" && puts[version] == id:
+		case row == "get granted" && !gets[id]:
+			gets[id], read[version] = true, true
+		default:
+			t.Errorf("no call explains the row %v", r)
+		}
 	}
-	if len(rows) != 2 || rows["put granted"] != rounds || rows["get granted"] != rounds {
-		t.Errorf("%d puts and gets have these rows: %v", rounds, rows)
+	if len(puts) != rounds || len(read) != rounds {
+		t.Errorf("of %d rounds, %d have a row for the put, and %d for the get", rounds, len(puts), len(read))
 	}
 }
 
