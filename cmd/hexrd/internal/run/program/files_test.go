@@ -122,6 +122,22 @@ func TestTypoLeavesTheFile(t *testing.T) {
 	}
 }
 
+func TestFilesSpareTheirNeighbors(t *testing.T) {
+	t.Parallel()
+	agent, file := testcluster.Start(t, 1).Client("/agent/acme/bot/main"), filepath.Join(memoryDir(t), "key")
+	_, err1 := agent.Put(t.Context(), "key", []byte("value"), client.PutOptions{})
+	files, err2 := ParseFiles([]string{file + "=key"})
+	if err := errors.Join(err1, err2, os.WriteFile(file+".new", []byte("mine"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	life := newLifetime(t.Context())
+	defer life.close()
+	err := files.start(t.Context(), life, agent, io.Discard)
+	if text, _ := os.ReadFile(file + ".new"); err != nil || string(text) != "mine" {
+		t.Errorf("key.new has %q: %v", text, err)
+	}
+}
+
 // TestFilesTellOfAnOutage: the files may be outdated from then on.
 func TestFilesTellOfAnOutage(t *testing.T) {
 	t.Parallel()
