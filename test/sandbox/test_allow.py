@@ -60,6 +60,16 @@ def test_bad_input_changes_nothing(sh: User) -> None:
     assert "only the defaults" in sh(ALLOW)
 
 
+def test_a_path_with_a_hidden_key_is_refused(sh: User) -> None:
+    sh("mkdir -p ~/notes && cp ~/shop.env ~/notes/.env")
+    for flag in ("--read", "--write"):
+        assert "could read the hidden GITHUB_TOKEN, OPENAI_API_KEY" in sh(f"{ALLOW} {flag} ~/notes", code=2)
+    assert "only the defaults" in sh(f"hexrd run -- true && {ALLOW}")
+    sh(f"rm ~/notes/.env && {ALLOW} --read ~/notes && cp ~/shop.env ~/notes/.env")
+    sh(f"{ALLOW} --remove --read ~/notes && mv ~/notes/.env . && hexrd project forget")
+    assert "could read the hidden" in sh(f"{ALLOW} --reach docs.test", code=2)
+
+
 def test_a_remembered_port_may_be_busy(sh: User) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]

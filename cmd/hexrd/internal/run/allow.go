@@ -49,12 +49,18 @@ func Allow(ctx context.Context, o AllowOptions) (p dev.Project, err error) {
 			return p, err
 		}
 	}
+	var hidden []*hexrv1.SecretInfo
+	if showsMore := !found || len(o.Read)+len(o.Write) > 0; showsMore && !o.Remove {
+		if hidden, err = caller.HiddenKeys(ctx, o.Caller, place.Projects.With(p)...); err != nil {
+			return p, err
+		}
+	}
 	err = dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
 		if current, found = latest.SandboxFor(place.Dir, ""); !found {
 			p.Implicit, p.Proxy, p.Sandbox = false, true, &dev.Sandbox{}
 			latest, current.Owner = latest.With(p), p
 		}
-		flags, err := o.apply(current, place.Dir)
+		flags, err := o.apply(current, place.Dir, hidden)
 		p = current.Owner
 		p.Sandbox, p.NoSandbox = &flags, false
 		return latest.WithSandbox(p.Path(), p.Sandbox, false), err
@@ -66,7 +72,7 @@ func Allow(ctx context.Context, o AllowOptions) (p dev.Project, err error) {
 }
 
 // apply returns the flags to store. It adds none that a start would refuse, but can always remove one.
-func (o AllowOptions) apply(current dev.Remembered, workDir string) (_ dev.Sandbox, err error) {
+func (o AllowOptions) apply(current dev.Remembered, workDir string, hidden []*hexrv1.SecretInfo) (_ dev.Sandbox, err error) {
 	stored, change := *current.Owner.Sandbox, current.Stored(o.Sandbox)
 	if stored.Reach, err = sandbox.NormalHosts(stored.Reach); err != nil {
 		return stored, err
@@ -81,10 +87,11 @@ func (o AllowOptions) apply(current dev.Remembered, workDir string) (_ dev.Sandb
 		Sandbox: current.Existing().Plus(o.Sandbox), Project: current.Root, WorkDir: workDir,
 		Cluster: []string{caller.Absolute(caller.DevDir()), dev.DefaultDir()},
 	}
-	if _, err := sandbox.New(cfg); err != nil {
+	plan, err := sandbox.New(cfg)
+	if err != nil {
 		return stored, exit.WrongUsage(err)
 	}
-	return stored.Plus(change), nil
+	return stored.Plus(change), refuseKeysIn(plan.DotenvFiles(), caller.DevDir(), hidden)
 }
 
 func (o AllowOptions) sayEffect(isNew bool) {

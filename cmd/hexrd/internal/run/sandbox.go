@@ -146,16 +146,25 @@ func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err
 	if place.Control, err = dev.Find(ctx, r.who.DevDir); err != nil {
 		return err
 	}
-	others, err := place.Secrets(ctx, place.Projects...)
-	others = slices.DeleteFunc(others, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil })
+	others, err := place.Hidden(ctx, place.Projects...)
+	if err := refuseKeysIn(files, r.who.DevDir, slices.Concat(others, own)); err != nil {
+		return err
+	}
 	for _, file := range files {
-		if keys := importer.KeysLeftIn(file, r.who.DevDir, slices.Concat(others, own)); len(keys) > 0 {
-			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
-		}
 		if keys := importer.KeysNamedIn(file, r.who.DevDir, own); len(keys) > 0 {
 			r.Caller.Say("warning: the program can read %q, which may hold the hidden %s. If it does, remove those lines. "+
 				"Otherwise store each key again with `hexrd put NAME`, so that hexrd can compare them", file, notice.ShortList(keys))
 		}
 	}
 	return err
+}
+
+// refuseKeysIn fails if one of the files that a sandbox shows holds a hidden key.
+func refuseKeysIn(files []string, devDir string, hidden []*hexrv1.SecretInfo) error {
+	for _, file := range files {
+		if keys := importer.KeysLeftIn(file, devDir, hidden); len(keys) > 0 {
+			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
+		}
+	}
+	return nil
 }

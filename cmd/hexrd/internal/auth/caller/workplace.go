@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"syscall"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -85,6 +86,21 @@ func (w Workplace) Secrets(ctx context.Context, projects ...dev.Project) (all []
 		all = append(all, infos...)
 	}
 	return all, nil
+}
+
+// Hidden is Secrets for the hidden keys that are not deleted.
+func (w Workplace) Hidden(ctx context.Context, projects ...dev.Project) ([]*hexrv1.SecretInfo, error) {
+	all, err := w.Secrets(ctx, projects...)
+	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil }), err
+}
+
+// HiddenKeys is Workplace.Hidden, and starts the dev cluster if necessary.
+func HiddenKeys(ctx context.Context, cfg Config, projects ...dev.Project) ([]*hexrv1.SecretInfo, error) {
+	control, err := cfg.FindOrStart(ctx, DevDir())
+	if err != nil {
+		return nil, err
+	}
+	return Workplace{Control: control}.Hidden(ctx, projects...)
 }
 
 // FullScope expands TENANT/*, TENANT/AGENT/* or TENANT/AGENT/PROCESS.
