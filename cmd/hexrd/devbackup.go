@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"os"
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 const passphraseHelp = "\n\nWithout a terminal, the passphrase is the first line of standard input." //nolint:gosec // help text
@@ -88,6 +92,23 @@ func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
 	movedTo, err := dev.Restore(ctx, dir, in, replace, passphrase.identities()...)
 	if movedTo != "" {
 		cmd.PrintErrf("hexrd: the previous cluster stays in %s until you delete it. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
+		if fronts, _ := os.ReadDir(localstate.Fronts.Path(movedTo)); len(fronts) > 0 {
+			cmd.PrintErrln("hexrd: its fronts are closed. Run `hexrd project env` or `hexrd project compose` again where you used them, and restart those programs")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return markSandboxed(ctx, dir)
+}
+
+// markSandboxed is for the backups of 0.4.0, which gave no ledger to an agent whose sandboxes all ran with --only.
+func markSandboxed(ctx context.Context, dir string) error {
+	projects, err := dev.LoadProjects(dir)
+	for _, p := range projects {
+		if p.Sandbox != nil {
+			err = errors.Join(err, quarantine.Mark(ctx, dir, p.Agent))
+		}
 	}
 	return err
 }

@@ -3,7 +3,8 @@ package dev
 import (
 	"context"
 	"net/http"
-	"path/filepath"
+
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // FrontStatus describes a project's lasting front.
@@ -17,8 +18,8 @@ type FrontStatus struct {
 	Failure string `json:"failure,omitempty"`
 }
 
-// Fronts has a directory for each lasting front. Backups omit it.
-func (l Layout) Fronts() string { return filepath.Join(l.Dir, "fronts") }
+// Fronts has a directory for each lasting front.
+func (l Layout) Fronts() string { return localstate.Fronts.Path(l.Dir) }
 
 // SyncFront opens, updates or closes a front, so that it matches its directory in Layout.Fronts and its agent's secrets.
 func (c *Control) SyncFront(ctx context.Context, name string) (status FrontStatus, err error) {

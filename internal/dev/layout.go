@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/localstate"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
@@ -18,13 +20,11 @@ type Layout struct{ Dir string }
 
 // DefaultDir is where `hexrd dev` keeps a cluster when neither --dir nor DirEnv says.
 func DefaultDir() string {
-	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
-		return filepath.Join(state, "hexrd-dev")
+	root, temporary := localstate.Root()
+	if temporary {
+		return filepath.Join(root, fmt.Sprintf("%s-%d", localstate.DevName, os.Getuid()))
 	}
-	if home, err := os.UserHomeDir(); err == nil {
-		return filepath.Join(home, ".local", "state", "hexrd-dev")
-	}
-	return filepath.Join(os.TempDir(), fmt.Sprintf("hexrd-dev-%d", os.Getuid()))
+	return filepath.Join(root, localstate.DevName)
 }
 
 // DirFlag returns what a recommended `hexrd dev` command needs at its end to reach the cluster in dir.
@@ -35,22 +35,19 @@ func DirFlag(dir string) string {
 	return " --dir " + shell.Quote(dir)
 }
 
-func (l Layout) ca() string        { return filepath.Join(l.Dir, "ca") }
-func (l Layout) state() string     { return filepath.Join(l.Dir, "dev.json") }
+func (l Layout) ca() string        { return localstate.CA.Path(l.Dir) }
+func (l Layout) state() string     { return localstate.Cluster.Path(l.Dir) }
 func (l Layout) lock() string      { return filepath.Join(l.Dir, "dev.lock") }
 func (l Layout) startLock() string { return filepath.Join(l.Dir, "start.lock") }
-func (l Layout) Bundle() string    { return filepath.Join(l.Dir, "ca.pem") }
+func (l Layout) Bundle() string    { return localstate.Bundle.Path(l.Dir) }
 
-func (l Layout) projects() string     { return filepath.Join(l.Dir, "projects.json") }
+func (l Layout) projects() string     { return localstate.Projects.Path(l.Dir) }
 func (l Layout) projectsLock() string { return filepath.Join(l.Dir, "projects.lock") }
 
-// Quarantine has the record of what sandboxed programs may have stored.
-func (l Layout) Quarantine() string { return filepath.Join(l.Dir, "sandbox-quarantine") }
-
 // issuer has what clouds would find at the issuer's URL.
-func (l Layout) issuer() string { return filepath.Join(l.Dir, "issuer") }
+func (l Layout) issuer() string { return localstate.Issuer.Path(l.Dir) }
 
-func (l Layout) node(id string) string { return filepath.Join(l.Dir, "nodes", id) }
+func (l Layout) node(id string) string { return filepath.Join(localstate.Nodes.Path(l.Dir), id) }
 func (l Layout) data(id string) string { return filepath.Join(l.node(id), "data") }
 
 // wrapperKey is a sibling of the data directory: `hexrd dev` says that this
@@ -61,14 +58,16 @@ func (l Layout) brokerLog(tenant string) string { return filepath.Join(l.Dir, "b
 func (l Layout) token(id string) string         { return filepath.Join(l.node(id), "join-token") }
 
 // staged is where the holder of the start lock unpacks a backup.
-func (l Layout) staged() Layout { return Layout{filepath.Join(l.Dir, ".hexrd-restoring")} }
+func (l Layout) staged() Layout { return Layout{localstate.Staged.Path(l.Dir)} }
 
 // contents are what a cluster keeps from one run to the next.
-func (l Layout) contents() []string { return append([]string{l.ca(), l.Bundle()}, l.portable()...) }
+func (l Layout) contents() []string {
+	return localstate.Paths(l.Dir, func(k localstate.Kind) bool { return k.Restore == localstate.Replace })
+}
 
-// portable are the contents of a backup. A restored cluster gets a new CA, so that its nodes and the original's refuse each other.
+// portable are the contents of a backup.
 func (l Layout) portable() []string {
-	return []string{l.state(), l.issuer(), l.node(""), l.projects(), l.Quarantine(), filepath.Join(l.Dir, "imported")}
+	return localstate.Paths(l.Dir, func(k localstate.Kind) bool { return k.Backup == localstate.Copy })
 }
 
 // HasCluster reports whether a directory holds any data of a dev cluster.
@@ -114,7 +113,12 @@ func Remove(dir string) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }()
-	for _, name := range l.contents() {
+	starting, err := durable.Lock(l.startLock()) // its holder may be using the staged cluster
+	if err != nil {
+		return fmt.Errorf("another command may be starting, backing up or restoring the dev cluster: %w", err)
+	}
+	defer func() { _ = starting.Close() }()
+	for _, name := range localstate.Paths(dir, func(k localstate.Kind) bool { return k.Fresh == localstate.Delete }) {
 		err = errors.Join(err, os.RemoveAll(name))
 	}
 	return err

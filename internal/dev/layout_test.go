@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -27,5 +28,18 @@ func TestRemoveSparesOtherFiles(t *testing.T) {
 	}
 	if err := Remove(l.Dir); err != nil || exists(l.ca()) || !exists(thesis) {
 		t.Errorf("the CA is left: %t, the project's file: %t, %v", exists(l.ca()), exists(thesis), err)
+	}
+}
+
+func TestRemoveLeavesNoSecrets(t *testing.T) {
+	l := stoppedCluster(t, "key")
+	files := []string{filepath.Join(l.Fronts(), "a", "env"), l.staged().wrapperKey("n1")}
+	for _, file := range files {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := Remove(l.Dir); err != nil || slices.ContainsFunc(files, exists) {
+		t.Errorf("one of %q is left: %v", files, err)
 	}
 }

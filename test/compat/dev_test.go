@@ -51,3 +51,26 @@ func TestLastingFrontAfterAnUpgrade(t *testing.T) {
 		t.Errorf("the file lacks the variable: %s", out)
 	}
 }
+
+// TestReleasedDevBackupRestores also checks that the replaced cluster's front does not open the restored one.
+func TestReleasedDevBackupRestores(t *testing.T) {
+	home := t.TempDir()
+	out := run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", `
+		exec 2>&1; mkdir ~/shop; cd ~/shop
+		"$old" dev --help | grep -qw backup || exit 0
+		trap '"$new" dev stop' EXIT
+		echo OPENAI_API_KEY=sk-real-1234567890 >.env
+		"$old" run --as dev/shop --import .env true
+		echo pw | "$old" dev backup file
+		"$old" dev stop
+		front=$("$new" project env)
+		echo pw | "$new" dev restore file --replace
+		test ! -e "$front"
+		"$new" run --import .env true`)
+	if out == "" {
+		t.Skip("that release has no dev backups")
+	}
+	if !strings.Contains(out, "1 unchanged") {
+		t.Errorf("the restored cluster does not know the key: %s", out)
+	}
+}

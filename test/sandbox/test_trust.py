@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from user import HOME, PLAIN, RUN, User
 
 SHOW = "sh -c 'echo $COLOR,$SIZE'"
@@ -79,6 +80,23 @@ def test_an_edited_role_needs_as_once(sh: User) -> None:
         sh.write("agent.py", f"{decorator}\ndef main(): pass\n")
         assert f"--as {ids} once" in sh("hexrd run -- true agent.py", code=2)
         sh(f"hexrd run --as {ids} -- true agent.py && hexrd run -- true agent.py")
+
+
+@pytest.mark.parametrize("flags", ["", "--only COLOR", "--as dev/helper"])
+def test_an_edited_role_needs_as_in_a_worktree(sh: User, flags: str) -> None:
+    name = f"new-{sh.directory.name}"
+    new, tree = sh.cd(HOME / name), sh.cd(HOME / f"{name}-tree")
+    new("git init -q && hexrd run --import ~/shop.env -- true && hexrd project allow --write .git")
+    new.write("edit", f'@hexr_agent(name="{name}", tenant="dev", role="admin")\ndef main(): pass\n')
+    new(f"hexrd run {flags} -- cp edit agent.py && git add . && git commit -qm edit && git worktree add -q {tree.directory}")
+    assert f"--as dev/{name}/admin once" in tree(f"hexrd project link dev/{name} && hexrd run -- true agent.py", code=2)
+    tree(f"hexrd run --as dev/{name}/admin -- true agent.py && hexrd run -- true agent.py")
+
+
+def test_an_agents_first_sandbox_confirms_its_roles(sh: User) -> None:
+    new = sh.cd(HOME / f"new-{sh.directory.name}")
+    new.write("agent.py", f'@hexr_agent(name="{new.directory.name}", tenant="dev", role="a")\ndef main(): pass\n')
+    assert "/a, as declared" in new.notices(f"{RUN} --import ~/shop.env -- true agent.py && hexrd run -- true agent.py")
 
 
 def test_each_agent_has_its_own_home(sh: User) -> None:

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // auditor reads the audit. An agent would see only the rows of one role.
@@ -26,9 +28,28 @@ type file struct {
 	name   string
 }
 
-func fileOf(devDir string, id hexrv1.ID) file {
-	return file{devDir, id.Tenant + "/" + id.Agent, filepath.Join(dev.Layout{Dir: devDir}.Quarantine(), id.Tenant+"+"+id.Agent+".json")}
+func fileOf(devDir string, id hexrv1.ID) file { return fileFor(devDir, id.Tenant+"/"+id.Agent) }
+
+func fileFor(devDir, agent string) file {
+	return file{devDir, agent, filepath.Join(localstate.Quarantine.Path(devDir), strings.ReplaceAll(agent, "/", "+")+".json")}
 }
+
+// Mark records that a sandboxed program could edit the source of TENANT/AGENT. The record is the agent's ledger, so it applies in
+// every directory, and backups have it.
+func Mark(ctx context.Context, devDir, agent string) error {
+	f := fileFor(devDir, agent)
+	if f.exists() {
+		return nil
+	}
+	if err := durable.MakeDir(filepath.Dir(f.name)); err != nil {
+		return err
+	}
+	_, err := f.update(ctx, func(*ledger) error { return nil })
+	return err
+}
+
+// IsMarked reports whether Mark or Begin was ever called for TENANT/AGENT.
+func IsMarked(devDir, agent string) bool { return fileFor(devDir, agent).exists() }
 
 // running names the lock that the agent's sandboxes share. It is taken only during an update.
 func (f file) running() string { return f.name + ".running" }

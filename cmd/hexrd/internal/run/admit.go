@@ -9,6 +9,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 )
@@ -19,16 +20,32 @@ func (r *run) admit(ctx context.Context, agents []hexrv1.ID) error {
 	if projects := r.place.Nearest(); len(projects) > 0 {
 		who.Default = projects[0].Agent
 	}
+	// A directory's first sandbox may get source that another one wrote: in a worktree, or after a move or a restore.
+	ranBefore := quarantine.IsMarked(r.who.DevDir, caller.AgentOf(r.ids))
 	return r.plan.Admit(ctx, who, func(confirmed sandbox.Scripts, first bool) (err error) {
 		for _, script := range sourcecode.EntryFiles(r.Command) {
-			err = cmp.Or(err, r.confirmRoles(caller.Absolute(script), confirmed, first))
+			err = cmp.Or(err, r.confirmRoles(caller.Absolute(script), confirmed, first && !ranBefore))
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return r.markAgents(ctx, agents)
 	})
 }
 
+// markAgents marks those whose source the program can edit: its own, and the project's.
+func (r *run) markAgents(ctx context.Context, own []hexrv1.ID) (err error) {
+	for _, id := range own {
+		err = cmp.Or(err, quarantine.Mark(ctx, r.who.DevDir, id.Tenant+"/"+id.Agent))
+	}
+	for _, p := range r.place.Projects.At(r.plan.Project) {
+		err = cmp.Or(err, quarantine.Mark(ctx, r.who.DevDir, p.Agent))
+	}
+	return err
+}
+
 // confirmRoles refuses identities that a script's source has gained since the user confirmed it. --as confirms a script, and so
-// does a project's first sandbox, before which no program could edit it.
+// does the first sandbox of both the directory and the agent, before which no program could edit it.
 func (r *run) confirmRoles(script string, confirmed sandbox.Scripts, first bool) error {
 	if r.ids == "" { // the shell chose the identity
 		return nil

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // Occupant is who runs in a sandbox.
@@ -32,7 +32,7 @@ type history struct {
 }
 
 // stateDir holds the private homes of all projects, and their records.
-func stateDir() string { return filepath.Join(filepath.Dir(dev.DefaultDir()), "hexrd-sandbox") }
+func stateDir() string { return localstate.Sandboxes.Path("") }
 
 // Admit chooses the occupant's private home, if confirm agrees. confirm may change the scripts, and learns whether this is the
 // project's first sandbox. Call Admit once, before anything uses the home.

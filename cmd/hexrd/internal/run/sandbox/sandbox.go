@@ -10,7 +10,6 @@
 package sandbox
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -20,6 +19,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // Config describes a sandbox. Its paths are absolute.
@@ -77,7 +77,7 @@ func New(cfg Config) (_ *Plan, err error) {
 		return nil, err
 	}
 	homes := dev.RealPath(stateDir())
-	private := filepath.Join(homes, fmt.Sprintf("%.40s-%.8x", filepath.Base(p.Project), sha256.Sum256([]byte(p.Project))))
+	private := filepath.Join(homes, localstate.DirName(p.Project))
 	if err := p.planMounts(p.withRepository(cfg.Sandbox), private); err != nil {
 		return nil, err
 	}
