@@ -9,11 +9,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 func newProjectCommand() *cobra.Command {
@@ -123,39 +119,4 @@ a configured identity.`,
 	}
 	cmd.Flags().BoolVar(&none, "clear", false, "remove the recorded roles; their secrets are kept")
 	return cmd
-}
-
-// sayOriginals names the copies that --rewrite has saved for projects.
-func sayOriginals(cmd *cobra.Command, projects dev.Projects) {
-	log := notice.Log{Writer: cmd.ErrOrStderr()}
-	for _, p := range projects {
-		for _, saved := range originals.Of(p.Path()) {
-			log.Say("a saved original with real keys remains. If you have them elsewhere, run `rm %s`", shell.Word(saved))
-		}
-	}
-}
-
-func newProjectForgetCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "forget [DIRECTORY | TENANT/AGENT]", Short: "Forget a project and keep its secrets", Args: cobra.MaximumNArgs(1),
-		Long: `Forget the agents of a directory, by default this one, or an agent in all its directories.
-The secrets are kept, and "hexrd project link" connects them again.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			which := "."
-			if len(args) > 0 {
-				which = args[0]
-			}
-			forgotten, err := caller.Forget(cmd.Context(), devConfig(cmd), which)
-			defer sayOriginals(cmd, forgotten)
-			for _, p := range forgotten {
-				if err == nil {
-					err = lasting.Remove(cmd.Context(), devConfig(cmd), p)
-				}
-				if err == nil {
-					err = outputOf(cmd).one(p, "forgot %s for %s; its secrets are kept", p.Agent, hexrv1.Printable(p.Dir))
-				}
-			}
-			return err
-		},
-	}
 }

@@ -17,8 +17,9 @@ func runRewriteSteps(t *testing.T, steps []projectStep) {
 			rewrite() { hexrd run --import .env --rewrite "$@" -- true; }
 			overriding() { hexrd run sh -ac ". ./.env; $1"; }
 			` + steps[i].script
+		runSteps(t, home, steps[i:i+1])
+		checkStateIsKnown(t, home)
 	}
-	runSteps(t, home, steps)
 }
 
 const rewrittenKey = `OPENAI_API_KEY=\S*[0-9a-f]{32}hexr~OPENAI_API_KEY\n`
@@ -51,7 +52,7 @@ func TestRewrittenFileStaysInUse(t *testing.T) {
 		{"shop", "echo OPENAI_API_KEY=new$key >>.env; mkdir src; cd src; " + follow + "cmp $saved/1.env before; grep -c new$key $saved/2.env; ! grep $key .env", "real value for OPENAI_API_KEY.*1 replaced.*\n1\n$"},
 		{"shop", "echo AUTH_SECRET=edited >>.env; hexrd run true", "differs from what hexrd sets for AUTH_SECRET"},
 		{"shop", "hexrd undelete MODEL; hexrd run --import .env --rewrite=false printenv MODEL; hexrd run --import $saved/1.env true; cmp $saved/1.env before", "\nb\n"},
-		{"shop", "hexrd project forget 2>said; cat said; eval \"$(grep original said | cut -d'`' -f2)\"; rmdir $saved", "real keys remains.*1.env.*2.env"},
+		{"shop", "hexrd project forget 2>said; cat said; eval \"$(grep remains said | cut -d'`' -f2)\"; rmdir $saved", "real keys remains.*1.env.*2.env"},
 	})
 }
 

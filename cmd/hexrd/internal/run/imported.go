@@ -24,7 +24,7 @@ func isProjectFile(relative string) bool {
 func (r *run) importFiles(ctx context.Context, imports *importer.Dotenv) error {
 	to := importer.Dev{
 		Dir: r.who.DevDir, Proxy: r.proxy, NewProject: r.isNewProject(), Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
-		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(),
+		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(), Leaving: r.Rewrite != nil && !*r.Rewrite,
 	}
 	if r.remembers && r.added != nil {
 		to.Remembered = r.added.Choices()

@@ -73,6 +73,20 @@ func (e *Env) Dependents(names map[string]bool) map[string]bool {
 	return found
 }
 
+// Written returns the values of all assignments in one of e's files, by name. They are not expanded.
+func (e *Env) Written(file string) map[string][]string {
+	values := map[string][]string{}
+	for _, f := range e.sources {
+		if f.file != file {
+			continue
+		}
+		for _, s := range f.assignments {
+			values[s.name] = append(values[s.name], s.unescaped())
+		}
+	}
+	return values
+}
+
 // Rewrite applies changes, by name, to the bytes of one of e's files. It fails if they are no longer what was parsed, or if another
 // variable would lose its value.
 func (e *Env) Rewrite(file string, data []byte, changes map[string]Change) ([]byte, error) {

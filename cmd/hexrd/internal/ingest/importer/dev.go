@@ -34,6 +34,7 @@ type Dev struct {
 	Rewritten []string // the files that stay in the project, with placeholders
 	Project   string   // its directory
 	Adapted   []string // the settings that are stored even from those files
+	Leaving   bool     // the user gave --rewrite=false
 }
 
 func (d Dev) say(format string, args ...any) {
@@ -159,6 +160,9 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		}
 	}
 	if err := plan.Err(); err != nil {
+		if advice := p.linkAdvice(); advice != "" {
+			err = fmt.Errorf("%w. %s", err, advice)
+		}
 		return nil, nothingImported(err)
 	}
 	return plan, nil

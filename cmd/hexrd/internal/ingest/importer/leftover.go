@@ -43,14 +43,20 @@ func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []strin
 }
 
 // KeysNamedIn returns the paths of the hidden keys that KeysLeftIn may not recognize, and whose variables have a value in a .env file.
-func KeysNamedIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
+func KeysNamedIn(file, devDir string, hidden []*hexrv1.SecretInfo) []string {
+	isRecognized := func(key *hexrv1.SecretInfo) bool { return readReceipt(devDir, key).isConclusive() }
+	return keysAssignedIn(file, slices.DeleteFunc(slices.Clone(hidden), isRecognized))
+}
+
+// keysAssignedIn returns the paths of the hidden keys whose variables have a value in a .env file.
+func keysAssignedIn(file string, hidden []*hexrv1.SecretInfo) (paths []string) {
 	text, _ := textfile.ReadRegular(file)
 	for _, match := range assignment().FindAllStringSubmatch(string(text), -1) {
 		name, value := match[1], match[2]
 		for _, key := range hidden {
 			b := key.GetBinding()
 			named := name == key.GetPath() || slices.Contains(serviceOf(key.GetPath(), b).Keys, name)
-			if named && mayBeKey(value, b) && !slices.Contains(paths, key.GetPath()) && !readReceipt(devDir, key).isConclusive() {
+			if named && mayBeKey(value, b) && !slices.Contains(paths, key.GetPath()) {
 				paths = append(paths, key.GetPath())
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // receipt lets hexrd recognize a version of a hidden key that it stored, although nobody can read that key back. It is a hash
@@ -25,7 +26,7 @@ func newReceipt(salt, value []byte) receipt {
 
 // receiptFiles returns the file of a version's receipt, and the one in which 0.3.0 kept the latest hash without its salt.
 func receiptFiles(devDir string, v quarantine.Version) (file, legacy string) {
-	legacy = filepath.Join(devDir, "imported", fmt.Sprintf("%x", sha256.Sum256([]byte(v.GetScope()+" "+v.GetPath()))))
+	legacy = filepath.Join(localstate.Receipts.Path(devDir), fmt.Sprintf("%x", sha256.Sum256([]byte(v.GetScope()+" "+v.GetPath()))))
 	return fmt.Sprintf("%s.%d", legacy, v.GetVersion()), legacy
 }
 

@@ -68,7 +68,13 @@ func (p planner) report(plan *Plan) {
 	} else if len(inFile) > 0 {
 		p.say("plain settings stay in the file, so the program must load it")
 	}
-	p.sayLeftovers()
+	leaving := p.Leaving && len(p.placeholders()) > 0
+	if leaving {
+		p.adviseOnPlaceholders()
+	}
+	if !leaving || slices.ContainsFunc(entries, (*Entry).bringsKey) {
+		p.sayLeftovers()
+	}
 }
 
 // sayLeftovers says what to do with the files that still hold their keys.

@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
@@ -38,7 +39,7 @@ func (d *Dotenv) Rewrite(ctx context.Context, to Dev) error {
 	}
 	changes := d.changes(to, stored)
 	for _, file := range to.Rewritten {
-		if err := d.rewriteFile(ctx, to, file, changes); err != nil {
+		if err := d.rewriteFile(ctx, to, file, changes, stored); err != nil {
 			return fmt.Errorf("the keys are stored, but %s was not rewritten: %w. Import it again with --rewrite", hexrv1.Printable(file), err)
 		}
 		if left := KeysLeftIn(file, to.Dir, hiddenOf(stored)); len(left) > 0 {
@@ -52,7 +53,7 @@ func (d *Dotenv) Rewrite(ctx context.Context, to Dev) error {
 	return nil
 }
 
-func (d *Dotenv) rewriteFile(ctx context.Context, to Dev, file string, changes map[string]dotenv.Change) error {
+func (d *Dotenv) rewriteFile(ctx context.Context, to Dev, file string, changes map[string]dotenv.Change, stored calls.Stored) error {
 	before, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -61,18 +62,49 @@ func (d *Dotenv) rewriteFile(ctx context.Context, to Dev, file string, changes m
 	if err != nil || bytes.Equal(before, after) {
 		return err
 	}
-	saved, err := originals.Replace(ctx, to.Project, file, before, after)
+	var saved string
+	held, lacked := d.replacedIn(file, to.Dir, changes, stored)
+	if len(held) > 0 {
+		saved, err = originals.Replace(ctx, to.Project, file, before, after)
+	} else {
+		err = originals.ReplaceUnsaved(ctx, file, before, after)
+	}
 	if target, err := filepath.EvalSymlinks(file); err == nil { // the keys leave a link's target, which other programs may share
 		file = target
 	}
 	if saved != "" {
-		to.say("saved the original %s, which holds real keys. hexrd never shows a hidden key again, so copy them to a password manager, then run `rm %s`",
-			hexrv1.Printable(file), shell.Word(saved))
+		contents := strings.Join(held, ", ")
+		if len(lacked) > 0 {
+			contents += ", but not for " + notice.ShortList(lacked)
+		}
+		to.say("saved the original %s, which holds real keys for %s. hexrd never shows a hidden key again, so copy them to a password manager, then run `rm %s`",
+			hexrv1.Printable(file), contents, shell.Word(saved))
 	}
 	if err == nil {
 		to.say("rewrote %s with placeholders. It may still hold readable secrets, so do not commit it", hexrv1.Printable(file))
 	}
 	return err
+}
+
+var onlyReference = lazyregexp.New(`^\$\{\w+\}$`)
+
+// replacedIn divides the variables that get a placeholder in a file into those that have a key there, even an overridden one, and the rest.
+func (d *Dotenv) replacedIn(file, devDir string, changes map[string]dotenv.Change, stored calls.Stored) (held, lacked []string) {
+	written := d.env.Written(file)
+	for _, name := range slices.Sorted(maps.Keys(written)) {
+		isKey := func(value string) bool {
+			standsForOne := isNoKey(value) || onlyReference().MatchString(value)
+			return !standsForOne || HasReceipt(devDir, stored.All[name], []byte(value)) // a real key may look like a sample
+		}
+		switch {
+		case changes[name].Value == "":
+		case slices.ContainsFunc(written[name], isKey):
+			held = append(held, name)
+		default:
+			lacked = append(lacked, name)
+		}
+	}
+	return held, lacked
 }
 
 // changes decides what becomes of each variable's lines. A file can't hold a URL of the front, whose port differs between runs.

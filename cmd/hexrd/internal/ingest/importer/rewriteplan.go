@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // This file has what an import does differently for a file that stays in the project.
@@ -43,11 +44,23 @@ func (p planner) leaveSettings(entries []Entry) error {
 		case hasPlaceholderOf(hidden, v.Value), e.group() == visibility.Setting && !needed[v.Name]:
 			e.Skipped, e.verdict.Kind = staysInFile, visibility.Plain
 		case strings.Contains(v.Value, hexrv1.PlaceholderMark):
-			return fmt.Errorf("%s: %s is a placeholder, but %s has no such hidden key. Remove the line, or paste the key over it: saved originals are in %q",
-				v.At, v.Name, p.owner(), originals.Root())
+			advice := "Remove"
+			if link := p.linkAdvice(); link != "" {
+				advice = link + ". Otherwise remove"
+			}
+			return fmt.Errorf("%s: %s is a placeholder, but %s has no such hidden key. %s the line, or paste the key over it: saved originals are in %q",
+				v.At, v.Name, p.owner(), advice, originals.Root())
 		}
 	}
 	return nil
+}
+
+// linkAdvice is dev.LinkAdvice, if the files have placeholders and the agent has no hidden key.
+func (p planner) linkAdvice() string {
+	if !p.inDev() || len(p.placeholders()) == 0 || len(bindingsOf(p.kept)) > 0 {
+		return ""
+	}
+	return dev.LinkAdvice(p.Dir, p.agent())
 }
 
 func hasPlaceholderOf(hidden map[string]*hexrv1.Binding, value string) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/localstate"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -23,7 +24,7 @@ import (
 
 // markOf returns the path of the mark for a key's placeholder in a file.
 func (p planner) markOf(file, key string) string {
-	return filepath.Join(p.Dir, "imported", fmt.Sprintf("%x.superseded", sha256.Sum256([]byte(p.scope()+" "+key+" "+p.inProject(file)))))
+	return filepath.Join(localstate.Receipts.Path(p.Dir), fmt.Sprintf("%x.superseded", sha256.Sum256([]byte(p.scope()+" "+key+" "+p.inProject(file)))))
 }
 
 // inProject returns the path from the project to a file, after all symbolic links. It is the same in each worktree.

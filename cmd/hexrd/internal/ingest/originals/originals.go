@@ -5,7 +5,6 @@ package originals
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,17 +16,16 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // Root holds the copies of all projects. It is outside the dev cluster's directory, so that they outlast the cluster.
-func Root() string {
-	return dev.RealPath(filepath.Join(filepath.Dir(dev.DefaultDir()), "hexrd-originals"))
-}
+func Root() string { return dev.RealPath(localstate.Originals.Path("")) }
 
 // CheckRoot fails if Root would be temporary, or inside one of dirs.
 func CheckRoot(dirs ...string) error {
-	if _, err := os.UserHomeDir(); err != nil && !filepath.IsAbs(os.Getenv("XDG_STATE_HOME")) {
-		return fmt.Errorf("there is no place for a copy of the original: %w", err)
+	if _, temporary := localstate.Root(); temporary {
+		return errors.New("there is no place for a copy of the original: $HOME is not defined")
 	}
 	for _, dir := range dirs {
 		if below, err := filepath.Rel(dev.RealPath(dir), Root()); err == nil && filepath.IsLocal(below) {
@@ -37,18 +35,25 @@ func CheckRoot(dirs ...string) error {
 	return nil
 }
 
-func dirOf(project string) string {
-	return filepath.Join(Root(), fmt.Sprintf("%.40s-%.8x", filepath.Base(project), sha256.Sum256([]byte(project))))
-}
+func dirOf(project string) string { return filepath.Join(Root(), localstate.DirName(project)) }
 
 // Of returns the paths of the copies for a project's directory.
-func Of(project string) (copies []string) {
-	dir := dirOf(project)
-	entries, _ := os.ReadDir(dir) // most projects have none
-	for _, entry := range entries {
-		copies = append(copies, filepath.Join(dir, entry.Name()))
+func Of(project string) []string { return pathsIn(dirOf(project)) }
+
+// All returns the paths of all projects' copies.
+func All() (copies []string) {
+	for _, dir := range pathsIn(Root()) {
+		copies = append(copies, pathsIn(dir)...)
 	}
 	return copies
+}
+
+func pathsIn(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // most projects have none
+	for _, entry := range entries {
+		paths = append(paths, filepath.Join(dir, entry.Name()))
+	}
+	return paths
 }
 
 // Replace saves before, and then replaces the file with after, unless somebody has edited it. A crash at any point leaves before
@@ -69,6 +74,18 @@ func Replace(ctx context.Context, project, file string, before, after []byte) (s
 	}
 	fault.Point("rewrite-saved")
 	return saved, swap(file, before, after)
+}
+
+// ReplaceUnsaved is Replace for a change that takes no key away, and so needs no copy.
+func ReplaceUnsaved(ctx context.Context, file string, before, after []byte) error {
+	if err := durable.MakeDir(Root()); err != nil {
+		return err
+	}
+	lock, err := durable.Await(ctx, durable.LockDir, Root())
+	if err != nil {
+		return err
+	}
+	return errors.Join(swap(file, before, after), lock.Close())
 }
 
 // save writes data to the first free one of 1.env, 2.env and so on, unless an earlier one has it.

@@ -26,6 +26,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/localstate"
 	"github.com/hexrdev/hexrd/internal/trust"
 )
 
@@ -40,7 +41,7 @@ const (
 type Dir string
 
 func dirOf(p dev.Project, containers bool) Dir {
-	name := fmt.Sprintf("%.8x", sha256.Sum256([]byte(p.Agent+" "+p.Path())))
+	name := localstate.FrontName(p.Path(), p.Agent)
 	if containers {
 		name += "-containers"
 	}
@@ -146,8 +147,8 @@ func (d Dir) sync(ctx context.Context) (dev.FrontStatus, error) {
 	return control.SyncFront(ctx, d.name())
 }
 
-// Remove closes the fronts of a project that was forgotten, and deletes their files.
-func Remove(ctx context.Context, cfg caller.Config, p dev.Project) error {
+// Close closes the fronts of a project that was forgotten, so that their files can be deleted.
+func Close(ctx context.Context, cfg caller.Config, p dev.Project) {
 	for _, containers := range []bool{false, true} {
 		dir := dirOf(p, containers)
 		if _, err := os.Stat(string(dir)); err != nil {
@@ -156,12 +157,8 @@ func Remove(ctx context.Context, cfg caller.Config, p dev.Project) error {
 		if _, err := dir.sync(ctx); err != nil && !errors.Is(err, dev.ErrNotRunning) {
 			cfg.Say("the project's front may serve until `hexrd dev stop`: %v", err)
 		}
-		if err := os.RemoveAll(string(dir)); err != nil {
-			return err
-		}
 		if containers {
 			cfg.Say("the project's containers have lost their proxy: delete the file that `hexrd project compose` wrote, and recreate them")
 		}
 	}
-	return nil
 }

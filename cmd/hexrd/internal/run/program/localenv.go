@@ -8,7 +8,9 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -41,17 +43,26 @@ func (a *Access) agentName() string { return a.roles[0].id.Tenant + "/" + a.role
 
 func (a *Access) compare(env Env, file string, variables []dotenv.Variable) {
 	secrets, agent := a.roles[0].secrets, a.agentName()
-	var missing, replaced []string
+	var missing, replaced, placeholders []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
 		case value == "" || environ.IsOwn(name) || value == cmp.Or(a.plain.Vars[name], env.Vars[name]) || a.leavesToLoader(name):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
+			if targets.IsPlaceholder(value) {
+				placeholders = append(placeholders, name)
+			}
 		default: // also a brokered key, which nobody can read to compare
 			replaced = append(replaced, name)
 		}
 	}
-	if len(missing) > 0 {
+	if len(placeholders) > 0 { // an import would refuse the file
+		advice := "Paste"
+		if link := dev.LinkAdvice(a.cfg.Caller.DevDir, agent); link != "" {
+			advice = link + ". Otherwise paste"
+		}
+		a.Say("%s has placeholders for %s, which the agent %s doesn't have. %s the keys over them, and import the file", file, notice.ShortList(placeholders), agent, advice)
+	} else if len(missing) > 0 {
 		command := importFor
 		if len(secrets.all) == 0 {
 			command = firstImportFor
