@@ -63,8 +63,12 @@ func helpSection(title, body string) string {
 func commandSections(cmd *cobra.Command) (sections []string) {
 	lines := map[string]string{}
 	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() || sub.Name() == "help" {
-			lines[sub.GroupID] += fmt.Sprintf("  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+		line := fmt.Sprintf("  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+		switch {
+		case sub.CommandPath() == "hexrd run": // new users need it first
+			lines[sub.GroupID] = line + lines[sub.GroupID]
+		case sub.IsAvailableCommand(), sub.Name() == "help":
+			lines[sub.GroupID] += line
 		}
 	}
 	rest := "Commands:"

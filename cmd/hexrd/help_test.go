@@ -55,6 +55,13 @@ func TestHelpStartsWithTheFirstCommand(t *testing.T) {
 	}
 }
 
+func TestHelpListsRunFirst(t *testing.T) {
+	t.Parallel()
+	if text := runInProcess(t, 0, "--help"); !regexp.MustCompile(`hexrd \[command\]\n\n.*:\n  run `).MatchString(text) {
+		t.Errorf("run is not the first command:\n%s", text)
+	}
+}
+
 func TestFlagsOfRunAreGrouped(t *testing.T) {
 	t.Parallel()
 	if text := runInProcess(t, 0, "run", "--help"); !regexp.MustCompile(`Other flags:\n +-h, .*\n\n`).MatchString(text) {
