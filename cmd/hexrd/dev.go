@@ -20,7 +20,7 @@ import (
 )
 
 func newDevCommand() *cobra.Command {
-	cfg := dev.Config{Version: version()}
+	cfg := dev.Config{Version: version(), Restart: true}
 	var fresh, yes bool
 	cmd := &cobra.Command{
 		Use:   "dev",

@@ -22,9 +22,9 @@ const (
 
 // broker is the process that uses the secrets of a tenant's agents: `hexrd broker`.
 type broker struct {
+	child
 	socket   string
 	workload *WorkloadServer
-	process  *Process
 }
 
 // Broker returns the socket of a tenant's broker, which it starts if it doesn't run.
@@ -56,7 +56,7 @@ func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, er
 	defer c.mu.Unlock()
 	b, tenant := c.brokers[r], r.Tenant
 	if b == nil {
-		b = &broker{}
+		b = &broker{child: child{name: "the broker of " + tenant}}
 		name, err := c.nameBroker(r)
 		if err != nil {
 			return nil, err
@@ -72,8 +72,7 @@ func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, er
 	if b.process != nil && b.process.Running() {
 		return new(*b), nil
 	}
-	var err error
-	b.process, err = c.startProcess(Command{
+	err := c.startChild(&b.child, Command{
 		Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
 		Env: append(r.env(), client.SocketEnv+"="+b.workload.Address(), client.AddrEnv+"="+strings.Join(c.addresses(), ",")),
 	})

@@ -40,6 +40,7 @@ type Config struct {
 	Version     string        // of Program; empty: unknown
 	Ports       *Ports        // that the nodes get, where several clusters share a process; nil: its own
 	Progress    io.Writer     // a line for each step; nil: none
+	Restart     bool          // start a node or broker again if it fails
 
 	// SyncFront answers Control.SyncFront. It may be nil.
 	SyncFront func(ctx context.Context, name string) (FrontStatus, error)
@@ -85,6 +86,12 @@ type Cluster struct {
 	stopped  chan struct{} // closed by stop
 	stop     func()
 	operator *WorkloadServer
+
+	// For restart.go:
+	lifetime                context.Context // ends with Close
+	endLifetime             context.CancelFunc
+	supervising             sync.WaitGroup
+	restartPause, stableRun time.Duration
 
 	mu         sync.Mutex // guards what follows, and orders starts and signals
 	nodes      map[string]*member
@@ -141,6 +148,8 @@ func open(cfg Config) (*Cluster, error) {
 	if err := c.load(); err != nil {
 		return nil, errors.Join(err, c.lock.Close())
 	}
+	c.lifetime, c.endLifetime = context.WithCancel(context.Background())
+	c.restartPause, c.stableRun = restartPause, stableRun
 	return c, nil
 }
 
@@ -237,6 +246,8 @@ func (c *Cluster) Stopped() <-chan struct{} { return c.stopped }
 
 // Close ends all nodes, the last added first, and waits for them.
 func (c *Cluster) Close() error {
+	c.endLifetime()
+	defer c.supervising.Wait()
 	if c.control != nil {
 		c.control.close()
 	}

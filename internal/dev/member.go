@@ -15,8 +15,8 @@ import (
 // member is a node of the dev cluster: its identity, and its current process.
 type member struct {
 	nodeState
+	child
 	workload *WorkloadServer
-	process  *Process
 	admin    string // socket
 }
 
@@ -70,6 +70,7 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 		}
 	}
 	if err := c.await(ctx, m, c.quorate); err != nil {
+		m.process.Stop() // the next attempt reuses its ID
 		return nil, err
 	}
 	_ = os.Remove(c.layout.token(n.ID)) // consumed
@@ -126,7 +127,7 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 		if err != nil {
 			return nil, err
 		}
-		m = &member{nodeState: n, workload: workload}
+		m = &member{nodeState: n, child: child{name: "node " + n.ID}, workload: workload}
 		c.nodes[n.ID] = m
 	}
 	admin, err := socketPath(c.cfg.Dir, n.ID+"-admin.sock")
@@ -139,8 +140,7 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
 	env := []string{client.SocketEnv + "=" + m.workload.Address()}
-	m.process, err = c.startProcess(Command{Args: args, Env: env, LogFile: c.layout.log(n.ID)})
-	return m, err
+	return m, c.startChild(&m.child, Command{Args: args, Env: env, LogFile: c.layout.log(n.ID)})
 }
 
 var errStalled = errors.New("it did not start in time, and was stopped with SIGQUIT")
@@ -188,11 +188,10 @@ func (c *Cluster) StartNode(ctx context.Context, id string) (NodeInfo, error) {
 	if err := c.await(ctx, m, quorate); err != nil {
 		return NodeInfo{}, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	return c.describe(m), nil
 }
 
+// startAgain returns a copy, because a restart may replace the process.
 func (c *Cluster) startAgain(ctx context.Context, id string) (*member, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,7 +203,7 @@ func (c *Cluster) startAgain(ctx context.Context, id string) (*member, error) {
 		return nil, fmt.Errorf("node %s is running", id)
 	}
 	_, err := c.launch(ctx, m.nodeState)
-	return m, err
+	return new(*m), err
 }
 
 var errNoLeader = errors.New("there is no leader right now: try again in a moment")

@@ -29,9 +29,10 @@ type Process struct {
 	cmd    *exec.Cmd
 	exited chan struct{}
 
-	mu      sync.Mutex
-	stopped bool // by SIGSTOP
-	err     error
+	mu        sync.Mutex
+	stopped   bool // by SIGSTOP
+	dismissed bool // Signal has asked it to exit
+	err       error
 }
 
 // StartProcess runs the command.
@@ -89,6 +90,13 @@ func (p *Process) Err() error {
 	return p.err
 }
 
+// failed reports whether the process has exited with an error that nobody asked for. A node that leaves its cluster exits without one.
+func (p *Process) failed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.err != nil && !p.dismissed
+}
+
 // Running reports whether the process has not ended.
 func (p *Process) Running() bool {
 	select {
@@ -136,9 +144,6 @@ func (p *Process) Quit() { p.end(syscall.SIGQUIT) }
 
 // end sends a signal and waits until the process exits. It kills a process that takes too long.
 func (p *Process) end(sig syscall.Signal) {
-	if !p.Running() {
-		return
-	}
 	_ = p.Signal(sig) // first, so that a paused process handles it where it stands
 	_ = p.Signal(syscall.SIGCONT)
 	select {
@@ -149,11 +154,8 @@ func (p *Process) end(sig syscall.Signal) {
 	}
 }
 
-// Signal sends a signal.
+// Signal sends a signal. Any but SIGSTOP and SIGCONT also prevents a restart, even if the process has already exited.
 func (p *Process) Signal(sig syscall.Signal) error {
-	if !p.Running() {
-		return errors.New("the node is not running")
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch sig {
@@ -161,6 +163,11 @@ func (p *Process) Signal(sig syscall.Signal) error {
 		p.stopped = true
 	case syscall.SIGCONT:
 		p.stopped = false
+	default:
+		p.dismissed = true
+	}
+	if !p.Running() {
+		return errors.New("the node is not running")
 	}
 	return p.cmd.Process.Signal(sig)
 }
