@@ -31,7 +31,7 @@ func newTunnelCA(names []string, key *ecdsa.PrivateKey) (*tunnelCA, error) {
 	front := []*net.IPNet{{IP: net.ParseIP(frontIP).To4(), Mask: net.CIDRMask(32, 32)}}
 	template := x509.Certificate{
 		Subject:   pkix.Name{CommonName: "hexrd run"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelCALife),
+		NotBefore: certpem.LongAgo(), NotAfter: time.Now().Add(tunnelCALife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, PermittedIPRanges: front,
 	}

@@ -27,7 +27,7 @@ type backend struct {
 }
 
 func (b backend) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
-	return b.node.Do(ctx, accesses)
+	return b.clock.Do(ctx, accesses)
 }
 
 func (b backend) Store() api.Store    { return b.node.Store() }

@@ -60,7 +60,8 @@ type Config struct {
 	AdminSocket string
 
 	// AutoUpgrade raises the cluster's feature level when a call needs it and all members support it. It is meant for dev
-	// clusters: the call ends the possibility of a rollback, without an operator's decision.
+	// clusters: the call ends the possibility of a rollback, without an operator's decision. With a loopback address, the node
+	// also follows a clock that was set back when it checks whether an SVID has expired.
 	AutoUpgrade bool
 
 	// Traced hears of each call whose caller traces it (api.Config); nil: nobody does.

@@ -17,6 +17,7 @@ import (
 // rotate and release keys. The rules decide it and the audit has it, as for any other caller.
 type nodeAccesses struct {
 	node        *node.Node
+	clock       devClock
 	trustDomain string
 }
 
@@ -33,7 +34,7 @@ func (n nodeAccesses) recordFor(ctx context.Context, from cluster.Peer, a *fsmpb
 }
 
 func (n nodeAccesses) do(ctx context.Context, a *fsmpb.Access) error {
-	results, index, err := n.node.Do(ctx, []*fsmpb.Access{a})
+	results, index, err := n.clock.Do(ctx, []*fsmpb.Access{a})
 	if err != nil {
 		return err
 	}

@@ -218,13 +218,17 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		Record: func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
 	}
 	s.status = &status{
-		nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members,
+		clock: s.clock(), nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members,
 		svid: svidWatch{source: s.identity.source, log: s.log}, certs: &s.identity.certs, auditKey: s.local().AuditKey, process: s.process,
 	}
 	return nil
 }
 
-func (s *Server) accesses() nodeAccesses { return nodeAccesses{s.node, s.identity.td.Name()} }
+func (s *Server) accesses() nodeAccesses {
+	return nodeAccesses{s.node, s.clock(), s.identity.td.Name()}
+}
+
+func (s *Server) clock() devClock { return devClock{s.node, s.cfg.isDev()} }
 
 // answer serves callers, other nodes and the admin socket. It comes before the replica starts:
 // nodes that start together ask one another.

@@ -26,6 +26,7 @@ type status struct {
 	auditKey        []byte
 	process         string
 	node            *node.Node
+	clock           devClock
 	peers           *cluster.Peers
 	disk            *diskWatch
 	svid            svidWatch
@@ -73,7 +74,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 	id := store.State().ClusterID
 	free, total := diskSpace(s.disk.dir)
 	ready, why := s.Healthy()
-	var warnings []string
+	warnings := s.clock.warnings()
 	if s.members.MeetsOtherEpoch() {
 		warnings = append(warnings, otherEpoch)
 	}

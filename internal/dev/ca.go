@@ -64,6 +64,12 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	if len(ca.pair.Leaf.URIs) != 1 || ca.pair.Leaf.URIs[0].String() != td.IDString() {
 		return nil, fmt.Errorf("the CA in %s belongs to another trust domain", dir)
 	}
+	if ca.pair.Leaf.NotBefore.After(time.Now()) { // an earlier release made it while the clock was ahead
+		if ca.pair.Leaf, err = certifyCA(dir, td, ca.pair.PrivateKey.(crypto.Signer), ca.pair.Leaf.NotAfter); err != nil {
+			return nil, fmt.Errorf("backdate the CA: %w", err)
+		}
+		ca.pair.Certificate = [][]byte{ca.pair.Leaf.Raw}
+	}
 	return ca, nil
 }
 
@@ -76,17 +82,25 @@ func createCA(dir string, td spiffeid.TrustDomain) error {
 	if _, err := newKey(filepath.Join(dir, jwtKey)); err != nil {
 		return err
 	}
-	now := time.Now()
+	_, err = certifyCA(dir, td, key, time.Now().Add(caLife))
+	return err
+}
+
+// certifyCA writes the certificate for the CA's key.
+func certifyCA(dir string, td spiffeid.TrustDomain, key crypto.Signer, notAfter time.Time) (*x509.Certificate, error) {
 	tmpl := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"hexrd dev"}, CommonName: "hexrd dev CA"},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(caLife), URIs: []*url.URL{td.ID().URL()},
+		NotBefore: certpem.LongAgo(), NotAfter: notAfter, URIs: []*url.URL{td.ID().URL()},
 		BasicConstraintsValid: true, IsCA: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	if err != nil {
-		return err
+	if err == nil {
+		err = writePEM(filepath.Join(dir, caCert), "CERTIFICATE", der)
 	}
-	return writePEM(filepath.Join(dir, caCert), "CERTIFICATE", der)
+	if err != nil {
+		return nil, err
+	}
+	return x509.ParseCertificate(der)
 }
 
 func newKey(file string) (crypto.Signer, error) {

@@ -65,7 +65,8 @@ func (i Issued) isDue() bool {
 	if i.Replaced != nil {
 		return i.Replaced() || slices.ContainsFunc(i.Others, Issued.isDue)
 	}
-	return !time.Now().Before(i.halfLife())
+	clockWentBack := time.Now().Before(i.SVID.Certificates[0].NotBefore)
+	return clockWentBack || !time.Now().Before(i.halfLife())
 }
 
 // nextCheck returns how long to wait before asking isDue.

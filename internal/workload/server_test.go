@@ -15,16 +15,19 @@ import (
 )
 
 // TestWorkloadAPIRenews: an SVID is replaced before it ends, or at once if it ended while a laptop slept: its timers stood still.
+// So is one from the future, after the clock was set back.
 func TestWorkloadAPIRenews(t *testing.T) {
-	for name, life := range map[string]time.Duration{"in time": 2 * time.Second, "after sleep": time.Hour} {
+	for name, c := range map[string]struct{ life, clockJump time.Duration }{
+		"in time": {2 * time.Second, 0}, "after sleep": {time.Hour, time.Hour}, "set back": {time.Hour, -2 * time.Hour},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			testRenewal(t, life)
+			testRenewal(t, c.life, c.clockJump)
 		})
 	}
 }
 
-func testRenewal(t *testing.T, life time.Duration) {
+func testRenewal(t *testing.T, life, clockJump time.Duration) {
 	t.Helper()
 	id := spiffeid.RequireFromString("spiffe://hexr.cloud/agent/a/b/c")
 	ca, err := dev.OpenCA(t.TempDir(), id.TrustDomain())
@@ -55,12 +58,14 @@ func testRenewal(t *testing.T, life time.Duration) {
 	if err != nil || first.ID != id {
 		t.Fatal(first, err)
 	}
-	if life == time.Hour {
-		ended, err := ca.Issue(id, time.Millisecond, false)
+	if clockJump != 0 {
+		invalid, err := ca.Issue(id, life, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		api.SetCurrent(ended)
+		leaf := invalid.SVID.Certificates[0]
+		leaf.NotBefore, leaf.NotAfter = leaf.NotBefore.Add(-clockJump), leaf.NotAfter.Add(-clockJump)
+		api.SetCurrent(invalid)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

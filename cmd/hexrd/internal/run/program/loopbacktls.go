@@ -22,7 +22,7 @@ func portTLS(host string, key *ecdsa.PrivateKey) (_ *tls.Config, certificate []b
 		Subject:     pkix.Name{CommonName: "hexrd database port"},
 		DNSNames:    []string{"localhost"}, // Node checks this name on a socket that it opened by address
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
-		NotBefore:   time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(10, 0, 0),
+		NotBefore:   certpem.LongAgo(), NotAfter: time.Now().AddDate(10, 0, 0),
 		BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	if host != "" {
