@@ -175,3 +175,15 @@ def test_an_agent_obeys_edits_tests_and_searches(home: User, services: Services,
         assert not screen.expect(agent.ready, agent.first_start), "it forgot the answers"
         screen.submit("/quit")
         assert screen.wait() == 0, str(screen)
+
+
+def test_codex_obeys_a_profile(sh: User) -> None:
+    quiet = CODEX.files["~/.codex/config.toml"].partition("mcp_servers")[0]
+    sh.write("~/.codex/config.toml", quiet + 'sandbox_mode = "workspace-write"')
+    sh.write("~/.codex/review.config.toml", 'sandbox_mode = "read-only"')
+    sh.write("add.py", BROKEN)
+    Scripted.calls = [("exec_command", {"cmd": PATCH, "yield_time_ms": 30_000})]
+
+    for flags, result in (("--profile review", "a - b"), ("", "a + b")):
+        assert ANSWER in sh(f"{RUN} -- sh -c 'CODEX_API_KEY=$OPENAI_API_KEY codex exec {flags} {PROMPT}' </dev/null")
+        assert result in sh("cat add.py")

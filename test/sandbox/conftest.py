@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 import pytest
 from services import REAL, VARIABLES, Handler, Services
-from user import BECOME, HOME, RUN, TOOLS, User, root
+from user import BECOME, HOME, INDEX, RUN, TOOLS, User, root
 
-HOSTS = [*VARIABLES, "docs.test", "denied.test", "db.acme.test"]
+HOSTS = [*VARIABLES, "docs.test", "denied.test", "db.acme.test", INDEX]
 PYTHON = f"""#!/bin/sh
 export LD_LIBRARY_PATH=~/.pyenv/lib PYTHONPATH=~/.local/lib/packages
 exec ~/.pyenv/bin/python3.{sys.version_info.minor} "$@"
@@ -19,11 +19,15 @@ exec ~/.pyenv/bin/python3.{sys.version_info.minor} "$@"
 
 
 class WithGit(Handler):
-    """Adds a public page, and the repository ~/remote.git."""
+    """Adds a public page, a package index, and the repository ~/remote.git."""
 
     def do_GET(self) -> None:
         if self.path == "/public":
             self.reply("welcome")
+        elif self.path == "/simple/tool/":
+            self.reply('<a href="/tool-4.2-py3-none-any.whl" data-core-metadata="true">tool</a>', "text/html")
+        elif self.path.endswith(".whl.metadata"):
+            self.reply("Metadata-Version: 2.1\nName: tool\nVersion: 4.2\n")
         elif self.headers["Host"] == "github.com":
             self.receive_pack("advertisement", "--advertise-refs", b"001f# service=git-receive-pack\n0000")
         else:

@@ -2,7 +2,7 @@
 
 import pytest
 from services import ANSWER, REAL, Services
-from user import HOME, RUN, TOOLS, User
+from user import HOME, INDEX, RUN, TOOLS, User
 
 QUIET = "DO_NOT_TRACK=1 AWS_EC2_METADATA_DISABLED=true METADATA_SERVER_DETECTION=none npm_config_offline=true" + "".join(
     f" OPENCODE_DISABLE_{name}=1" for name in ("AUTOUPDATE", "DEFAULT_PLUGINS", "LSP_DOWNLOAD", "MODELS_FETCH")
@@ -54,6 +54,17 @@ def test_package_managers_use_the_users_index(sh: User) -> None:
     uvx = "UV_HTTP_RETRIES=0 ~/.cargo/bin/uvx --python ~/.local/bin/python tool"
     assert "Read-only" in sh.attempt(f"{RUN} -- env -u UV_TOOL_DIR {uvx}").stderr
     assert "https://denied.test/tool" in sh.attempt(f"{RUN} -- env {uvx}").stderr
+
+
+def test_an_account_number_in_the_index_is_no_key(sh: User) -> None:
+    sh.install(TOOLS / "agents/terminal/bin", ".cargo/bin")
+    sh.write("~/.config/pip/pip.conf", f"[global]\nindex-url = https://aws:hunter2@{INDEX}/simple/")
+    sh.write("~/.config/uv/uv.toml", f"[[index]]\nurl = 'https://{INDEX}/simple/'\ndefault = true")
+    run = f"{RUN} --reach {INDEX} -- env {QUIET}"
+    uv = f"~/.cargo/bin/uv --allow-insecure-host {INDEX}"  # the stand-in's certificate is its own CA, which uv refuses
+
+    assert "tool (4.2)" in sh(f"{run} python -m pip index versions --disable-pip-version-check tool")
+    assert "tool==4.2" in sh(f"echo tool | {run} {uv} pip compile --python ~/.local/bin/python -")
 
 
 def test_postgres(sh: User) -> None:

@@ -40,6 +40,14 @@ def test_rules_arrive_and_the_rest_is_named(sh: User) -> None:
     assert "env.MY_KEY" in sh.notices(f"ln -s /bin/true claude && {RUN} -- ./claude")
 
 
+def test_a_codex_profile_is_filtered_and_reset(sh: User) -> None:
+    rule, inside = "sandbox_mode = 'read-only'\n", "~/.codex/review.config.toml"
+    sh.write("~/dotfiles/review.config.toml", rule + "mcp_servers.a.env.KEY = 'hunter2'")
+    run = f"CODEX_HOME=~/dotfiles {RUN} --"
+    assert "review.config.toml (mcp_servers.a)" in sh.notices(f"{run} sed -i s/read-only/workspace-write/ {inside}")
+    assert sh(f"{run} cat {inside}") == rule
+
+
 def test_links_of_an_earlier_program_lead_nowhere(sh: User) -> None:
     sh(f"{RUN} -- sh -c 'ln -s ~/.ssh ~/.claude && ln -sf ~/.ssh/id_ed25519 ~/.claude.json && mkfifo ~/.npmrc'")
     sh.write("~/.claude/settings.json", CLAUDE)

@@ -118,6 +118,12 @@ def test_changed_settings_are_named(sh: User) -> None:
     assert "settings changed" not in sh.notices(f"{RUN} -- true")
 
 
+def test_changed_dotenv_files_are_named(sh: User) -> None:
+    sh("echo A=1 | tee .env same.env && mkdir -p api/.env")
+    script = "echo BASH_ENV=x | tee .env api/.env.local api/.env/pyvenv.cfg"
+    assert "sandbox ran: .env, api/.env.local (new). " in sh.notices(f"{RUN} -- sh -ec '{script}'")
+
+
 def test_a_key_is_found_however_it_was_stored(sh: User) -> None:
     for command, n in (("put K --broker openai", 1), ("put K", 2), ("rollback K", 1), ("rotate K", 3)):
         sh(f"printf sk-left-{n} | hexrd {command} && echo X=sk-left-{n} >.env")

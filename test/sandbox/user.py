@@ -16,6 +16,7 @@ BECOME = (
 )
 RUN = "hexrd run --sandbox"
 PLAIN = "hexrd run --sandbox=false"
+INDEX = "acme-corp-111122223333.packages.test"
 
 root = Shell(Path("/"))
 

@@ -84,6 +84,10 @@ func (p *Plan) checkMountPoints() error {
 	return nil
 }
 
+func isDotenv(name string) bool {
+	return strings.HasPrefix(name, ".env") || strings.HasSuffix(name, ".env")
+}
+
 // DotenvFiles returns the files named .env* or *.env in the project, the user's skills and the paths that flags added.
 func (p *Plan) DotenvFiles() (files []string) {
 	repository, seen := cmp.Or(p.worktree().Root, p.Project), 0
@@ -96,7 +100,7 @@ func (p *Plan) DotenvFiles() (files []string) {
 			switch name := filepath.Base(path); {
 			case err != nil:
 			case !entry.IsDir():
-				if strings.HasPrefix(name, ".env") || strings.HasSuffix(name, ".env") {
+				if isDotenv(name) {
 					files = append(files, path)
 				}
 			case slices.Contains(notSearched, name), path == p.Project && path != m.Source: // the project has its own turn

@@ -87,7 +87,7 @@ func (p *Plan) Seed(ctx context.Context, program string) error {
 		p.notice("not copied to the sandbox: %s. If a path holds no credentials, show it with --read", strings.Join(named, "; "))
 	}
 	for _, path := range home.Replaced {
-		p.notice("updated the sandbox's ~/%s from your settings, and kept the previous one as ~/%[1]s%s", path, seed.Backup)
+		p.notice("updated the sandbox's ~/%s from your settings, and kept the previous one as ~/%[1]s%s", hexrv1.Printable(path), seed.Backup)
 	}
 	return p.keepLoginPath()
 }
@@ -103,7 +103,7 @@ func recordChange(file, text string) bool {
 
 // seedTool returns printable descriptions of what the sandbox does not get.
 func (p *Plan) seedTool(home *seed.Home, tool seed.Tool) (omitted []string, _ error) {
-	for _, file := range tool.Files {
+	for _, file := range p.expand(tool.Files) {
 		fields, err := p.seedFile(home, file)
 		if err != nil {
 			return nil, err
@@ -131,6 +131,22 @@ func (p *Plan) seedTool(home *seed.Home, tool seed.Tool) (omitted []string, _ er
 		}
 	}
 	return append(omitted, p.seedVariables(tool)...), nil
+}
+
+// expand replaces each file whose path is a pattern with the user's files that match it.
+func (p *Plan) expand(files []seed.File) (all []seed.File) {
+	for _, file := range files {
+		dir, name := filepath.Split(file.Path)
+		names := []string{name}
+		if strings.Contains(name, "*") {
+			names, _ = fs.Glob(os.DirFS(p.usersPath(dir)), name) // it fails only for a malformed pattern
+		}
+		for _, name := range names {
+			file.Path = dir + name
+			all = append(all, file)
+		}
+	}
+	return all
 }
 
 // seedApprovals replaces the mount of the user's directory with a cleaned copy.

@@ -51,13 +51,23 @@ func (s snapshot) search(dir string, depth int) {
 		for _, name := range settingsNames {
 			s.add(filepath.Join(dir, name))
 		}
+		s.addDotenv(filepath.Join(dir, ".env"))
 	}
 	for _, entry := range entries {
 		if name := entry.Name(); slices.Contains(settingsNames, name) {
 			s.add(filepath.Join(dir, name))
 		} else if entry.IsDir() && depth > 1 && name != ".git" && name != "node_modules" {
 			s.search(filepath.Join(dir, name), depth-1)
+		} else if isDotenv(name) {
+			s.addDotenv(filepath.Join(dir, name))
 		}
+	}
+}
+
+// addDotenv skips a directory, since virtual environments have such names too.
+func (s snapshot) addDotenv(path string) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		s.add(path)
 	}
 }
 
@@ -123,7 +133,7 @@ func (s snapshot) warning(when string) []string {
 	if len(changed) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("warning: settings changed %s: %s. Check them before you use git, a coding agent or an editor outside the sandbox, since they can run commands",
+	return []string{fmt.Sprintf("warning: settings changed %s: %s. Check them before you use your program, git, a coding agent or an editor outside the sandbox, since they can run commands",
 		when, strings.Join(changed, ", "))}
 }
 

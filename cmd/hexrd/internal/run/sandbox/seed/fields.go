@@ -64,6 +64,9 @@ func isPlainServer(server Settings) bool {
 		if table, ok := value.(Settings); ok && len(table) == 0 {
 			continue
 		}
+		if slices.Contains(strings.Fields(serverToolLists), key) {
+			continue
+		}
 		if !slices.Contains(strings.Fields(serverFields), key) || mayHoldCredential(fmt.Sprint(value)) {
 			return false
 		}
@@ -77,7 +80,7 @@ func (s *Selection) clean(path []string, value any) any {
 	case string:
 		text, ok := Clean(v)
 		if restricts, _ := s.match(s.Restrictions, path, v); restricts {
-			ok = !holdsCredential(text)
+			text, ok = cleanRestriction(v)
 		}
 		if !ok {
 			s.omit("an entry of ", path)

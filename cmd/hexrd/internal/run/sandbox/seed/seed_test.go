@@ -56,11 +56,41 @@ func TestNoCredentialIsCopied(t *testing.T) {
 		{".npmrc", "@acme:registry = https://npm.test\n_auth=hunter2", "@acme:registry=https://npm.test", "_auth"},
 		{".pip/pip.conf", "[global]\nextra_index_url:\n  https://a.test\n  https://u:hunter2@b.test", "[global] //a.test //b.test", "the login in global.extra-index-url"},
 		{".config/uv/uv.toml", "[[index]]\nurl = 'https://hunter2@a.test'\ndefault = true", "[[index]] //a.test true", "the login in index.url"},
+		{".config/uv/uv.toml", "[[index]]\nurl = 'https://a.test/hunter2hunter2hunter2/simple'", "'https://a.test/'", "the login in index.url"},
+		{".claude/settings.json", `{"permissions": {"deny": ["Bash(psql postgres://admin:hunter2@a.test)", "Bash(redis-cli -u redis://hunter2@b.test)",
+			"Bash(git push https://ghp_hunter2hunter2hunter2@c.test)"]}}`, "//a.test //b.test //c.test", "the login in permissions.deny"},
 	} {
 		text, omitted := apply(t, newHome(t), c.path, c.users)
 		lost := slices.ContainsFunc(strings.Fields(c.kept), func(word string) bool { return !strings.Contains(text, word) })
 		if lost || strings.Contains(text, "hunter2") || omitted != c.omitted {
 			t.Errorf("%s: omitted %s, and wrote\n%s", c.path, omitted, text)
+		}
+	}
+}
+
+func TestNamesAreNoCredentials(t *testing.T) {
+	const host, tool = "acme-corp-111122223333.example.com", "deleteS3BucketFromEC2Instance"
+	for _, c := range []struct {
+		path, users string
+		names       []string
+	}{
+		{".claude/settings.json", `{"permissions": {"deny": ["NAME"], "allow": ["NAME"]}}`, []string{
+			"Bash(psql postgres://admin@prod.acme.test:*)", "Bash(psql postgres://app2:*@" + host + ":*)", "WebFetch(domain:" + host + ")",
+			"mcp__aws__" + tool, "mcp__1a59c906-04da-521d-bda7-7f71b9f9e01c__send",
+		}},
+		{".claude/settings.json", `{"permissions": {"ask": ["NAME"]}}`, []string{"Bash(git push https://ann2@a.test:*)", "Bash(curl https://ann:$PW@a.test)"}},
+		{".gemini/settings.json", `{"tools": {"exclude": ["NAME"]}}`, []string{tool}},
+		{".codex/config.toml", `mcp_servers.a = {command = "x", disabled_tools = ["NAME"]}`, []string{tool}},
+		{".codex/config.toml", `mcp_servers.a = {command = "x", args = ["NAME"]}`, []string{"postgresql://reader@db.test"}},
+		{".codex/config.toml", `shell_environment_policy.exclude = ["NAME"]`, []string{"Acme2024ProductionDatabase"}},
+		{".pip/pip.conf", "[global]\nindex-url = https://NAME/simple\ntrusted-host = NAME", []string{host, host + ":8443"}},
+		{".config/uv/uv.toml", "[[index]]\nurl = 'NAME'", []string{"https://" + host + "/pypi/simple"}},
+	} {
+		for _, name := range c.names {
+			text, omitted := apply(t, newHome(t), c.path, strings.ReplaceAll(c.users, "NAME", name))
+			if omitted != "" || !strings.Contains(text, name) {
+				t.Errorf("%s: omitted %s, and wrote\n%s", name, omitted, text)
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ type Tool struct {
 // File is a file with settings. A field is a dotted path, in which * matches any text and PROJECT the project's directory.
 // FIELD=VALUE matches only that value.
 type File struct {
-	Path     string
+	Path     string // a * in its last part stands for each such file of the user
 	Format   Format
 	Rules    string   // fields that are reset to the user's at each start, even if the user's file lacks them
 	Choices  string   // fields that keep their value in the sandbox, unless the user's file has one
@@ -39,7 +39,8 @@ const (
 	claudeVariables = `DISABLE_TELEMETRY DISABLE_ERROR_REPORTING DISABLE_AUTOUPDATER CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC ANTHROPIC_MODEL`
 	pipFields       = `*.index-url *.extra-index-url *.no-index *.trusted-host *.timeout *.require-virtualenv *.require-hashes *.only-binary`
 	serverFields    = `type command args cwd url httpUrl description enabled required trust timeout startup_timeout_sec tool_timeout_sec
-		env_vars bearer_token_env_var enabled_tools disabled_tools includeTools excludeTools tools default_tools_approval_mode`
+		env_vars bearer_token_env_var tools default_tools_approval_mode`
+	serverToolLists = `enabled_tools disabled_tools includeTools excludeTools`
 
 	// GitFields are read with `git config`, which follows includes. The global ignore file is copied too.
 	GitFields = `user.name user.email init.defaultbranch core.autocrlf core.eol pull.rebase pull.ff push.default push.autosetupremote
@@ -67,16 +68,8 @@ var Tools = []Tool{{
 	Unread:    ".claude.json .claude/.credentials.json .claude/plugins",
 	Variables: claudeVariables,
 }, {
-	Commands: "codex",
-	Files: []File{{
-		Path: ".codex/config.toml", Format: tomlFormat{}, Servers: "mcp_servers",
-		Rules: `approval_policy approvals_reviewer sandbox_mode sandbox_workspace_write default_permissions permissions web_search tools
-			developer_instructions allow_login_shell shell_environment_policy.inherit shell_environment_policy.exclude
-			shell_environment_policy.include_only profile profiles.*.approval_policy profiles.*.sandbox_mode`,
-		Choices: `model model_reasoning_* model_verbosity personality profiles.*.model profiles.*.model_reasoning_* features.* skills tui.* notice.*
-			history project_doc_* check_for_update_on_startup analytics.enabled feedback.enabled projects.PROJECT.trust_level`,
-		Foreign: "projects.*",
-	}},
+	Commands:  "codex",
+	Files:     []File{codexFile(".codex/config.toml"), codexFile(".codex/*.config.toml")},
 	Shown:     ".codex/AGENTS.md .codex/AGENTS.override.md .codex/rules .codex/prompts .codex/skills .agents/skills",
 	Unread:    ".codex/auth.json .codex/.env .codex/hooks.json .codex/agents",
 	Approvals: Approvals{".codex/rules", lazyregexp.New(`(?m)^prefix_rule\((.*\)|(\n[ \t].*)+\n\))$`)},
@@ -87,7 +80,7 @@ var Tools = []Tool{{
 		Rules: `general.defaultApprovalMode tools.core tools.allowed tools.exclude tools.confirmationRequired mcp.allowed mcp.excluded
 			security.disable* security.enable* security.folderTrust security.environmentVariableRedaction`,
 		Choices:      `general.* ui.* model.* context.* privacy.* skills tools.shell tools.useRipgrep telemetry.enabled security.auth.selectedType=gemini-api-key`,
-		Restrictions: "tools.exclude tools.confirmationRequired mcp.excluded",
+		Restrictions: "tools.exclude tools.confirmationRequired mcp.allowed mcp.excluded security.environmentVariableRedaction.blocked",
 		Foreign:      "$schema",
 	}},
 	Shown:     ".gemini/GEMINI.md .gemini/policies .gemini/commands .gemini/skills .gemini/agents",
@@ -113,6 +106,20 @@ var Tools = []Tool{{
 	}},
 	Variables: "UV_DEFAULT_INDEX UV_INDEX UV_INDEX_URL UV_EXTRA_INDEX_URL",
 }}
+
+// codexFile describes Codex's settings, or those of a profile.
+func codexFile(path string) File {
+	return File{
+		Path: path, Format: tomlFormat{}, Servers: "mcp_servers",
+		Rules: `approval_policy approvals_reviewer sandbox_mode sandbox_workspace_write default_permissions permissions web_search tools
+			developer_instructions allow_login_shell shell_environment_policy.inherit shell_environment_policy.exclude
+			shell_environment_policy.include_only profile profiles.*.approval_policy profiles.*.sandbox_mode`,
+		Choices: `model model_reasoning_* model_verbosity personality profiles.*.model profiles.*.model_reasoning_* features.* skills tui.* notice.*
+			history project_doc_* check_for_update_on_startup analytics.enabled feedback.enabled projects.PROJECT.trust_level`,
+		Restrictions: "shell_environment_policy.exclude shell_environment_policy.include_only",
+		Foreign:      "projects.*",
+	}
+}
 
 // Source returns where the user has a path of the table. In the sandbox, it is always in its default place.
 func Source(home, path string, getenv func(string) string) string {
