@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/certpem"
 )
 
 const keychainTimeout = 2 * time.Second
@@ -17,30 +19,49 @@ const keychainTimeout = 2 * time.Second
 func Keychain(ctx context.Context, known []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, keychainTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "/usr/bin/security", "find-certificate", "-a", "-p",
-		"/System/Library/Keychains/SystemRootCertificates.keychain", "/Library/Keychains/System.keychain")
-	if home, err := os.UserHomeDir(); err == nil {
-		cmd.Args = append(cmd.Args, filepath.Join(home, "Library/Keychains/login.keychain-db"))
-	}
-	listed, err := cmd.Output()
+	builtIn, err := listCertificates(ctx, "/System/Library/Keychains/SystemRootCertificates.keychain")
 	if err != nil {
 		return nil, err
 	}
-	return trustedCAs(ctx, listed, known, nil)
+	keychains := []string{"/Library/Keychains/System.keychain"}
+	if home, err := os.UserHomeDir(); err == nil {
+		keychains = append(keychains, filepath.Join(home, "Library/Keychains/login.keychain-db"))
+	}
+	added, err := listCertificates(ctx, keychains...)
+	if err != nil {
+		return nil, err
+	}
+	return trustedCAs(ctx, builtIn, added, known, nil)
 }
 
-// trustedCAs verifies each new CA against roots, because keychains also hold certificates that nobody trusts.
-func trustedCAs(ctx context.Context, listed, known []byte, roots *x509.CertPool) (trusted []byte, _ error) {
-	for block, rest := pem.Decode(listed); block != nil; block, rest = pem.Decode(rest) {
+func listCertificates(ctx context.Context, keychains ...string) ([]byte, error) {
+	return exec.CommandContext(ctx, "/usr/bin/security", append([]string{"find-certificate", "-a", "-p"}, keychains...)...).Output()
+}
+
+// trustedCAs verifies each added CA against roots, because keychains also hold certificates that nobody trusts. It cannot verify
+// the built-in ones: macOS would apply its rules for a public server's certificate, which no root meets.
+func trustedCAs(ctx context.Context, builtIn, added, known []byte, roots *x509.CertPool) (trusted []byte, _ error) {
+	for _, cert := range unknownCAs(builtIn, known) {
+		trusted = append(trusted, certpem.Encode(cert.Raw)...)
+	}
+	for _, cert := range unknownCAs(added, known) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		text := pem.EncodeToMemory(block)
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && cert.IsCA && !bytes.Contains(known, text) {
-			if _, err := cert.Verify(x509.VerifyOptions{Roots: roots}); err == nil {
-				trusted = append(trusted, text...)
-			}
+		if _, err := cert.Verify(x509.VerifyOptions{Roots: roots}); err == nil {
+			trusted = append(trusted, certpem.Encode(cert.Raw)...)
 		}
 	}
 	return trusted, nil
+}
+
+// unknownCAs returns the listed CAs that are neither known nor expired.
+func unknownCAs(listed, known []byte) (cas []*x509.Certificate) {
+	for block, rest := pem.Decode(listed); block != nil; block, rest = pem.Decode(rest) {
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err == nil && cert.IsCA && time.Now().Before(cert.NotAfter) && !bytes.Contains(known, pem.EncodeToMemory(block)) {
+			cas = append(cas, cert)
+		}
+	}
+	return cas
 }

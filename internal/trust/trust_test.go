@@ -26,7 +26,7 @@ func TestShellOmitsWhatARunHasSet(t *testing.T) {
 	}
 }
 
-// A pool stands in for macOS's verifier.
+// A pool stands in for macOS's verifier, which accepts none of Apple's roots as a server's certificate.
 func TestKeychainYieldsOnlyTrustedCAs(t *testing.T) {
 	ca := func(name string) []byte {
 		made, err := certpem.New(&x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, NotAfter: time.Now().Add(time.Hour)}, nil)
@@ -35,9 +35,10 @@ func TestKeychainYieldsOnlyTrustedCAs(t *testing.T) {
 		}
 		return certpem.Encode(made.Leaf.Raw)
 	}
-	known, company, roots := ca("known"), ca("company"), x509.NewCertPool()
+	known, apple, company, roots := ca("known"), ca("apple"), ca("company"), x509.NewCertPool()
 	roots.AppendCertsFromPEM(slices.Concat(known, company))
-	if got, err := trustedCAs(t.Context(), slices.Concat(known, ca("distrusted"), company), known, roots); !bytes.Equal(got, company) {
+	got, err := trustedCAs(t.Context(), slices.Concat(known, apple), slices.Concat(known, ca("distrusted"), company), known, roots)
+	if !bytes.Equal(got, slices.Concat(apple, company)) {
 		t.Errorf("got %s: %v", got, err)
 	}
 }
