@@ -8,11 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
@@ -56,10 +54,11 @@ func runLimit(cmd *cobra.Command, args []string) error {
 			return err
 		}
 		log := &notice.Log{Writer: cmd.ErrOrStderr()}
-		if options.ReadOnly != nil && *options.ReadOnly {
+		readOnly := options.ReadOnly != nil && *options.ReadOnly
+		if readOnly {
 			log.Say("the key now allows only GET, HEAD and git's fetch. GraphQL stops working, and so does much of `gh`")
 		}
-		sayUncovered(ctx, c, log, resp, callerFlags(cmd))
+		sayUncovered(ctx, c, log, resp, readOnly, callerFlags(cmd))
 		return nil
 	})
 }
@@ -86,23 +85,6 @@ func limitOptions(flags *pflag.FlagSet) (o client.LimitOptions, _ error) {
 		return o, exit.Usagef("give --requests, --read-only or --lift; `hexrd describe` shows the current limit")
 	}
 	return o, nil
-}
-
-// sayUncovered names the copies that the same agents can use under another limit, or none.
-func sayUncovered(ctx context.Context, c *client.Client, log *notice.Log, set *hexrv1.SetLimitResponse, callerFlags string) {
-	copies, err := calls.OverlappingCopies(ctx, c, set.GetPath(), set.GetScope())
-	if err != nil {
-		log.Say("the limit was changed, but hexrd could not look for copies that it does not cover: %v", err)
-	}
-	for _, s := range copies {
-		switch {
-		case proto.Equal(s.GetLimit(), set.GetLimit()):
-		case s.GetBinding() == nil:
-			log.Say("not covered: the copy in %s is not hidden. To remove it, run `hexrd destroy %s --all --scope '%[1]s'%[3]s`", s.GetScope(), s.GetPath(), callerFlags)
-		default:
-			log.Say("not covered: the copy in %s (%s). To change it too, repeat this command with --scope '%[1]s' as its only scope flag", s.GetScope(), s.GetLimit().Text())
-		}
-	}
 }
 
 // limitLines are what describe adds for a secret with a limit.

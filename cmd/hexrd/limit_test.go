@@ -48,6 +48,21 @@ func TestLimit(t *testing.T) {
 		{ann, "put llm --tenant acme --broker openai", true, ""},
 		{ann, "limit llm --tenant acme --read-only", false, "GitHub or GitLab"},
 		{ann, "put llm --tenant acme --broker custom --to https://api.openai.com --methods GET,HEAD", true, ""},
+
+		{ann, "put GITHUB_TOKEN --agent acme/bot --broker github", true, ""},
+		{ann, "put GH_TOKEN --tenant acme --broker github", true, ""},
+		{ann, "put GITHUB_PAT --agent acme/bot", true, ""},
+		{ann, "put own --agent acme/bot --broker custom --to https://api.github.com", true, ""},
+		{ann, "put lab --agent acme/bot --broker gitlab", true, ""},
+		{ann, "limit GITHUB_TOKEN --agent acme/bot --read-only", true,
+			`GraphQL.*\n.*hexrd limit GH_TOKEN --read-only --scope '` + scope + `\*' --addr .*\n.*GITHUB_PAT .* not hidden.*\n.* own .*--methods.*\n$`},
+		{ann, "limit GH_TOKEN --read-only --scope " + scope + "*", true, "hexrd limit k .*crew"},
+		{ann, "delete GITHUB_PAT --agent acme/bot", true, ""},
+		{ann, "put own --agent acme/bot --broker custom --to https://api.github.com --methods GET,HEAD", true, ""},
+		{ann, "limit GITHUB_TOKEN --agent acme/bot --read-only", true, `GraphQL.*\n$`},
+		{ann, "limit lab --agent acme/bot --read-only", true, `GraphQL.*\n.*GET /jwt/auth.*\n$`},
+		{ann, "put hosted --agent acme/bot --broker custom --to https://git.acme.test --basic oauth2", true, ""},
+		{ann, "limit hosted --agent acme/bot --read-only", true, `GET /jwt/auth.*\n$`},
 	} {
 		var out strings.Builder
 		args := append(strings.Fields(step.command), "--addr", c.Addr(), "--socket", step.socket)

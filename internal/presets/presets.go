@@ -31,7 +31,8 @@ type Service struct {
 	}
 	Targets, Hosted targets
 	Git, Lead       bool
-	ReadOnly        bool `yaml:"read-only"`
+	ReadOnly        bool   `yaml:"read-only"`
+	ReadNote        string `yaml:"read-note"`
 	Note            string
 	BaseNote        string `yaml:"base-note"`
 
@@ -95,6 +96,25 @@ func Of(variable string) (Service, bool) {
 		s = s.In(variable)
 	}
 	return s, known
+}
+
+// ReadOnlyFor returns the service under which the cluster would make a key read-only. The binding for a server of your own
+// names no service, but has its user for git.
+func ReadOnlyFor(b *hexrv1.Binding) (Service, bool) {
+	return Find(func(s Service) bool {
+		selfHosted := s.Git && s.Targets.gitUser() == targets(b.GetTargets()).gitUser()
+		matches := s.Name == b.GetService() || selfHosted
+		return s.ReadOnly && matches
+	})
+}
+
+func (ts targets) gitUser() string {
+	for _, t := range ts {
+		if t.GetPlace() == hexrv1.Place_BASIC {
+			return t.GetName()
+		}
+	}
+	return ""
 }
 
 // In returns the service for a key in the given variable, after which further server variables are named.

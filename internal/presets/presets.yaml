@@ -28,6 +28,7 @@
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
 #   read-only    its GET and HEAD requests change nothing, so `hexrd limit --read-only` accepts its keys
+#   read-note    what that command says about ways to write that remain
 #   note         what an import says about calls that differ or miss the broker even with --proxy, with {} for the key's path
 #   base-note    what it says instead if hexrd sets the service's base URL, which --proxy=only does not
 #
@@ -216,6 +217,7 @@
   hosted: *gitlab
   git: true
   read-only: true
+  read-note: at GitLab, `GET /jwt/auth` still yields a token that can write to the container registry, if the key has the scope api or write_registry
   source: PyPI python-gitlab 9.1.0, client.py; docs.gitlab.com/user/profile/personal_access_tokens
 
 - name: groq

@@ -26,16 +26,17 @@ func LacksAllScopes(ctx context.Context, c *client.Client) bool {
 	return err == nil && status.GetLevel() < 3
 }
 
-// OverlappingCopies is NarrowerCopies plus the copies in broader scopes, which the agents of scope can ask for by name.
-func OverlappingCopies(ctx context.Context, c *client.Client, path, scope string) ([]*hexrv1.SecretInfo, error) {
+// Overlapping returns the secrets with a prefix in a full scope, in narrower scopes, and in broader ones, which the scope's agents can
+// ask for by name. It includes and needs what NarrowerCopies does.
+func Overlapping(ctx context.Context, c *client.Client, prefix, scope string) ([]*hexrv1.SecretInfo, error) {
 	tenant := hexrv1.SplitID(scope)
 	tenant.Agent = ""
 	contains := func(broad, narrow string) bool {
 		prefix, wild := strings.CutSuffix(broad, "*")
 		return wild && broad != narrow && strings.HasPrefix(narrow, prefix)
 	}
-	all, err := list(ctx, c, client.ListOptions{Prefix: path, Scope: tenant.Scope(), AllScopes: true})
+	all, err := list(ctx, c, client.ListOptions{Prefix: prefix, Scope: tenant.Scope(), AllScopes: true})
 	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool {
-		return s.GetPath() != path || !contains(scope, s.GetScope()) && !contains(s.GetScope(), scope)
+		return s.GetScope() != scope && !contains(scope, s.GetScope()) && !contains(s.GetScope(), scope)
 	}), err
 }
