@@ -24,7 +24,7 @@ func newAuditCommand() *cobra.Command {
 	} {
 		cmd.AddCommand(needs(caller.Auditor, sub))
 	}
-	cmd.AddCommand(newAuditWitnessCommand(), newAuditVerifyProofCommand())
+	cmd.AddCommand(needsExplicit(caller.Witness, newAuditWitnessCommand()), newAuditVerifyProofCommand())
 	return cmd
 }
 

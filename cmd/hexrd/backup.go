@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/backup"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
@@ -34,7 +35,7 @@ unseals the cluster, can decrypt them. For the dev cluster, use "hexrd dev backu
 
 ` + placesHelp,
 	}
-	cmd.AddCommand(newBackupCreateCommand(), newBackupRunCommand(), newBackupVerifyCommand())
+	cmd.AddCommand(needsExplicit(caller.Backup, newBackupCreateCommand()), needsExplicit(caller.Backup, newBackupRunCommand()), newBackupVerifyCommand())
 	return cmd
 }
 

@@ -12,20 +12,20 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
-// classKey is the annotation that holds a command's caller.Class.
-const classKey = "hexrd-class"
+// These annotations hold a command's caller.Class, and whether a project applies to it.
+const classKey, projectKey = "hexrd-class", "hexrd-project"
 
-// needs declares the class of identity that a command gets in a project.
+// needs declares the class of identity that a command gets in a context or a project.
 func needs(class caller.Class, cmd *cobra.Command) *cobra.Command {
-	cmd.Annotations = map[string]string{classKey: string(class)}
+	cmd.Annotations = map[string]string{classKey: string(class), projectKey: "true"}
 	return cmd
 }
 
-// contextClasses has the commands whose class in a context is neither their class in a project nor operator.
-var contextClasses = map[string]caller.Class{
-	"hexrd import": caller.Writer, "hexrd files": caller.Agent, "hexrd jwt": caller.Agent, "hexrd bench": caller.Agent,
-	"hexrd backup create": "backup", "hexrd backup run": "backup", "hexrd audit witness": "witness",
-	"hexrd broker": "broker", "hexrd oidc sync": "keysync",
+// needsExplicit is needs for a command that ignores projects, so the user must name its cluster. A command that declares
+// nothing is such a command for operators.
+func needsExplicit(class caller.Class, cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations = map[string]string{classKey: string(class)}
+	return cmd
 }
 
 // callerConfig reads what the command line says about cluster and identity.
@@ -42,13 +42,12 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 			Path: cmd.Flags().Arg(0), Scope: get("scope"), Owner: cmp.Or(get("agent"), get("tenant")),
 			Provisioned: get("broker") != "" || get("canary") != "",
 		},
-		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(), Version: version(),
-		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()], AuditedTenant: tenantOfSubject(get("caller")),
+		Class: cmp.Or(caller.Class(cmd.Annotations[classKey]), caller.Operator), UsesProject: cmd.Annotations[projectKey] != "",
+		Log: cmd.ErrOrStderr(), Version: version(), Context: get("context"), AuditedTenant: tenantOfSubject(get("caller")),
 	}
-	if all, _ := cmd.Flags().GetBool("all-scopes"); all { // an agent may not, and an operator must name a tenant
-		if cfg.Class = caller.Provisioner; namesScope(cmd) {
-			cfg.ContextClass = caller.Lister
-		}
+	cfg.Secret.AllScopes, _ = cmd.Flags().GetBool("all-scopes")
+	if cfg.Secret.AllScopes && !namesScope(cmd) { // an agent may not, and an operator must name a tenant
+		cfg.Class = caller.Provisioner
 	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
 		return cfg, exit.Usagef("--addr contains no address: use host:port")

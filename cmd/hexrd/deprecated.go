@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
@@ -34,7 +35,7 @@ func addDeprecated(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		named[cmd.Name()] = cmd
 	}
-	root.AddCommand(newExecCommand())
+	root.AddCommand(needsExplicit(caller.Agent, newExecCommand()))
 	named["dev"].AddCommand(newDevRotateJWTCommand())
 	addOldNodeFlags(root)
 	addOldBenchFlags(named["bench"])

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/server"
@@ -17,7 +18,7 @@ import (
 
 func newOIDCCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "oidc", Short: "Manage the OIDC issuers whose tokens can log in"}
-	cmd.AddCommand(newOIDCAddCommand(), newOIDCSyncCommand(),
+	cmd.AddCommand(newOIDCAddCommand(), needsExplicit(caller.Keysync, newOIDCSyncCommand()),
 		clientCommand("list", "List the issuers, and when their keys were last confirmed", cobra.NoArgs, listOIDCIssuers),
 		clientCommand("remove NAME", "Remove an issuer; its callers lose access within seconds", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {

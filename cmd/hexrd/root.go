@@ -89,16 +89,17 @@ func addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	group("Programs that need secrets:", newRunCommand(), newHideCommand(), newProjectCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), needs(caller.Agent, newWhoAmICommand()))
+	group("Programs that need secrets:", newRunCommand(), newHideCommand(), newProjectCommand(), needsExplicit(caller.Agent, newFilesCommand()),
+		needsExplicit(caller.Broker, newBrokerCommand()), needsExplicit(caller.Agent, newJWTCommand()), needs(caller.Agent, newWhoAmICommand()))
 	group("Secrets:", needs(caller.Writer, newPutCommand()), needs(caller.Agent, newGetCommand()), needs(caller.Lister, newListCommand()),
-		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), newImportCommand(),
+		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), needsExplicit(caller.Writer, newImportCommand()),
 		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),
 		needs(caller.Writer, newRollbackCommand()), needs(caller.Provisioner, newLimitCommand()), newRequestCommand(), newCloudCommand(),
 		needs(caller.Writer, newDeleteCommand()), needs(caller.Writer, newUndeleteCommand()), needs(caller.Writer, newDestroyCommand()))
 	group("People:", newLoginCommand(), newLogoutCommand(), newContextCommand(), newUserCommand())
 	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
-	group("The cluster:", needs(caller.Operator, newStatusCommand()), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(),
-		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())
+	group("The cluster:", needs(caller.Operator, newStatusCommand()), needs(caller.Operator, newMembersCommand()), newTokenCommand(), newCertCommand(), newSettingsCommand(),
+		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), needsExplicit(caller.Agent, newBenchCommand()))
 	group("The node on this machine:", newDevCommand(), newInstallCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
 	root.AddCommand(newVersionCommand(), newPauseCommand(), newReceiveInstallCommand())

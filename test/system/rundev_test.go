@@ -127,7 +127,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"new", "$0 get DB || true", "`hexrd dev exec dev/new --` before this command"},
-		{"new", "$0 request list || true", "/hexr/provisioner/dev/ann"},
+		{"new", "$0 request list || true", "`hexrd dev exec /hexr/provisioner/dev/dev --`"},
 		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "skipped HEXR_ADDR"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, not the value in .env"},

@@ -71,6 +71,7 @@ func TestCommandsInAProject(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	const follow = `advice() { hexrd "$@" 2>&1 | grep -o 'hexrd dev exec [^ ]* --'; }; follow() { $(advice "$@") "$0" "$@"; }; `
 	runSteps(t, home, []projectStep{
 		{"other", "import FOREIGN=1 --as acme/other", "1 added"},
 		{"shop", `import 'DB=a\nOPENAI_API_KEY=sk-real-1234567890'`, "2 added"},
@@ -85,7 +86,11 @@ func TestCommandsInAProject(t *testing.T) {
 		{"shop", "hexrd audit summary >out; hexrd audit query >>out; cat out; ! grep FOREIGN out", "1 of 2 secrets were not used.*provisioner/dev/dev +delete +OPENAI_API_KEY"},
 		{"shop", "hexrd audit query --caller agent/acme; hexrd audit verify; hexrd status", "FOREIGN.*as auditor.*as operator"},
 		{"shop", "echo own | hexrd put R --scope writer; hexrd list --scope writer; hexrd get R --scope spiffe://hexr.cloud/agent/dev/shop/writer", "\nR +1 .*\nown$"},
-		{"shop", "! hexrd members", "no cluster is configured"},
+		{"shop", "hexrd members", "as operator.*n1"},
+		{"shop", follow + "follow settings get; cd /; follow members; follow audit key; follow request list", "rate_per_second.*n1"},
+		{"shop", follow + `for c in broker 'audit witness' 'oidc sync'; do $(advice $c) "$0" whoami; done`, "class +broker.*class +witness.*class +keysync"},
+		{"shop", "hexrd list --all-scopes --tenant acme", "as provisioner.*FOREIGN"},
+		{"shop/sub", follow + "follow exec --env X=DB printenv X", "\nc\n$"},
 		{"shop", `hexrd run "$0" delete OPENAI_API_KEY || echo $?`, "DENIED.*\n4\n$"},
 		{"shop", `hexrd run --only DB "$0" list 2>/dev/null || echo refused`, "^refused\n$"},
 		{"shop", "echo sk-wrong-1234567890 | hexrd put OPENAI_API_KEY; hexrd rollback OPENAI_API_KEY", "as provisioner\nOPENAI_API_KEY: version 2 restored as version 4"},

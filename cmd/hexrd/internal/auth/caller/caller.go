@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // FindTimeout is how long a command waits for a dev cluster that is starting.
@@ -30,10 +31,10 @@ type Config struct {
 	Secret Secret
 	Log    io.Writer // gets a line for each choice that the user did not make
 
-	Version string // of this hexrd
+	Version     string // of this hexrd
+	UsesProject bool   // the working directory's project applies, if nothing names a cluster
 
 	Context       string // NAME[:CLASS]; empty: HEXR_CONTEXT
-	ContextClass  Class  // replaces Class in a context
 	AuditedTenant string // of --caller, if that names an agent or a tenant
 }
 
@@ -53,6 +54,7 @@ type Caller struct {
 	id     spiffeid.ID       // zero: the Workload API's first
 	client client.Config     // complete, so the environment adds nothing to it
 	vars   map[string]string // how a child's environment differs from this process's; an empty value removes a variable
+	advice string            // sentences on how to use the dev cluster, if no cluster is configured
 }
 
 // Resolve returns a command's caller. It starts the dev cluster if the command needs it.
@@ -64,12 +66,16 @@ func Resolve(ctx context.Context, cfg Config) (Caller, error) {
 		return cfg.inContext(ctx, in, class)
 	}
 	c := FromFlags(cfg.Flags)
-	if c.Configured || cfg.Class == "" {
+	if c.Configured {
 		return c, nil
 	}
 	w, err := LoadWorkplace()
-	inProject := len(w.Nearest()) > 0
-	if err != nil || !inProject && cfg.Class != Console {
+	if err != nil && cfg.UsesProject {
+		return c, err
+	}
+	inProject := cfg.UsesProject && len(w.Nearest()) > 0
+	if !inProject && cfg.Class != Console {
+		c.advice, err = cfg.devAdvice(ctx, w.Nearest())
 		return c, err
 	}
 	if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
@@ -90,6 +96,20 @@ func Resolve(ctx context.Context, cfg Config) (Caller, error) {
 	c, err = InDev(ctx, w.Control, cfg.Flags, id)
 	c.Project = agent
 	return c, err
+}
+
+// devAdvice says how to give the command an identity of its class in the dev cluster. It starts no cluster.
+func (cfg Config) devAdvice(ctx context.Context, here dev.Projects) (string, error) {
+	call := projectCall{agent: DirectoryAgent(), Secret: cfg.Secret}
+	if len(here) > 0 {
+		call.agent = here[0].Agent
+	}
+	id, err := call.identity(ctx, cfg.Class)
+	advice := "To use the dev cluster, put `hexrd dev exec " + shell.Word(id) + " --` before this command. "
+	if cfg.UsesProject {
+		advice = "For a project, change to its directory (`hexrd project list`). " + advice
+	}
+	return advice, err
 }
 
 // FromFlags returns the caller that flags and variables name. It ignores projects.
@@ -124,11 +144,7 @@ func InDev(ctx context.Context, control *dev.Control, flags client.Config, ids s
 // ClientConfig returns the configuration of the caller's clients, or a usage error that says what is missing.
 func (c Caller) ClientConfig() (client.Config, error) {
 	if !c.Configured {
-		return c.client, exit.Usagef("no cluster is configured, and no project applies: for a project's secrets, change to its directory (`hexrd project list`). "+
-			"Otherwise set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
-			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
-			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
-			client.AddrEnv, client.SocketEnv, DirectoryAgent())
+		return c.client, exit.Usagef("no cluster is configured. %sTo name a cluster, set %s and %s, or give --context", c.advice, client.AddrEnv, client.SocketEnv)
 	}
 	if err := c.client.Validate(); err != nil {
 		return c.client, exit.WrongUsage(err)

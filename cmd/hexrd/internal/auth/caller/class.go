@@ -9,7 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// Class is the kind of identity that a command needs. A command without one uses only what flags and variables name.
+// Class is the kind of identity that a command needs.
 type Class string
 
 const (
@@ -17,6 +17,10 @@ const (
 	Provisioner Class = "provisioner"
 	Auditor     Class = "auditor"
 	Operator    Class = "operator"
+	Backup      Class = "backup"
+	Broker      Class = "broker"
+	Keysync     Class = "keysync"
+	Witness     Class = "witness"
 	Lister      Class = "lister"  // the agent, which sees what its program gets; an operator for other owners' secrets
 	Writer      Class = "writer"  // the agent if it may make the change, or else a provisioner
 	Console     Class = "console" // an operator, who gets the dev cluster outside a project too
@@ -24,7 +28,6 @@ const (
 
 const (
 	projectOperator = "/hexr/operator/dev"
-	projectAuditor  = "/hexr/auditor/dev"
 	consoleOperator = "/hexr/operator/ann"
 )
 
@@ -33,11 +36,12 @@ type Secret struct {
 	Path, Scope string
 	Owner       string // TENANT or TENANT/AGENT
 	Provisioned bool   // the command sets what only a provisioner may set
+	AllScopes   bool   // the command includes every narrower scope
 }
 
 // projectCall is a command that runs in a remembered project.
 type projectCall struct {
-	control *dev.Control
+	control *dev.Control // nil: choose without asking the cluster
 	agent   string
 	Secret
 }
@@ -47,16 +51,18 @@ func (p projectCall) identity(ctx context.Context, class Class) (string, error) 
 	switch {
 	case class == Console:
 		return consoleOperator, nil
-	case class == Operator, class == Lister && p.owner() != p.agent:
-		return projectOperator, nil
-	case class == Auditor:
-		return projectAuditor, nil
-	case class == Provisioner:
+	case class == Provisioner, p.AllScopes:
 		return p.provisioner(), nil
+	case class == Lister && p.owner() != p.agent:
+		return projectOperator, nil
+	case class == Agent, class == Lister:
+		return p.reader(), nil
+	case class == Broker:
+		return p.inTenant(Broker), nil
 	case class == Writer:
 		return p.writer(ctx)
 	}
-	return p.reader(), nil
+	return "/hexr/" + string(class) + "/dev", nil
 }
 
 // owner returns the agent or tenant whose secrets the command names.
@@ -76,6 +82,9 @@ func (p projectCall) writer(ctx context.Context) (string, error) {
 	// Listing another role's scope as main would leave a denial in the audit.
 	if p.owner() != p.agent || p.Provisioned || p.reader() != p.agent && p.reader() != p.agent+"/main" {
 		return p.provisioner(), nil
+	}
+	if p.control == nil {
+		return p.agent, nil
 	}
 	c, err := p.control.Client(ctx, p.agent)
 	if err != nil {
@@ -97,9 +106,11 @@ func (p projectCall) writer(ctx context.Context) (string, error) {
 	return p.agent, nil
 }
 
-func (p projectCall) provisioner() string {
+func (p projectCall) provisioner() string { return p.inTenant(Provisioner) }
+
+func (p projectCall) inTenant(class Class) string {
 	tenant, _, _ := strings.Cut(p.owner(), "/")
-	return "/hexr/provisioner/" + tenant + "/dev"
+	return "/hexr/" + string(class) + "/" + tenant + "/dev"
 }
 
 func classOf(id string) Class {

@@ -29,7 +29,7 @@ var suitable = map[Class]string{
 }
 
 func (cfg Config) patterns() []string {
-	class, scope := cmp.Or(cfg.ContextClass, cfg.Class, Operator), hexrv1.SplitID(cfg.Secret.Scope)
+	class, scope := cfg.Class, hexrv1.SplitID(cfg.Secret.Scope)
 	owner := cmp.Or(cfg.Secret.Owner, AgentOf(cfg.Secret.Scope), scope.Tenant, cfg.AuditedTenant)
 	tenant, _, _ := strings.Cut(owner, "/")
 	list := cmp.Or(suitable[class], string(class)+"/ operator")
