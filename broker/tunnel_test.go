@@ -44,11 +44,12 @@ func TestTunnels(t *testing.T) {
 	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
 	through := func(password string) *http.Client { return proxyClient(t, tunnels, address, password) }
 	r := request(t, "POST", "https://api.openai.com/v1/chat", "{}")
-	r.Header.Set("Origin", "https://api.openai.com") // as WebSocket libraries send it
+	r.Header.Set("Origin", "https://api.openai.com")  // as WebSocket libraries send it
+	r.Header.Set("Proxy-Authorization", "Basic S0VZ") // as Deno repeats it
 	if got := sendBy(t, through("KEY"), r); got.status != http.StatusOK || strings.Contains(got.body, realKey) {
 		t.Errorf("%d %s", got.status, got.body)
 	}
-	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey {
+	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey || seen[0].Header.Get("Proxy-Authorization") != "" {
 		t.Errorf("the service got %v", seen)
 	}
 	t.Run("a WebSocket stays open", func(t *testing.T) {
