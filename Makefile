@@ -1,5 +1,6 @@
 # make demo and make test are written for macOS too: GNU make 3.81 and BSD tools.
 .DEFAULT_GOAL := help
+MAKEFLAGS += --no-print-directory
 
 GO ?= go
 TOOLCHAIN := $(shell GO='$(GO)' $(if $(GOTOOLCHAIN),GOTOOLCHAIN=$(GOTOOLCHAIN)) deploy/toolchain.sh || echo none)
@@ -22,23 +23,33 @@ PYTHON ?= python3
 # pip installs with --no-compile, since the tests import a fraction of what it installs. Python must cache that fraction.
 unexport PYTHONDONTWRITEBYTECODE
 VENV := $(TOOLS)/venv
-EXTRAS := openai,anthropic,aws,gcp,azure,otel,settings,pytest
+EXTRAS := openai,anthropic,otel,settings,pytest
 TIME ?= 30m
 SECRETS ?= 20000
 SEED ?= $(shell date +%s)
 # A node refuses puts below 5 GiB of free disk (docs/operations.md#disks), and the tests write some more.
 ROOM_GIB := 6
-# Runs a long step for at most LIMIT seconds, and kills what it leaves behind. go test has a limit of its own.
+HARNESS := $(CURDIR)/test/harness
+# Stops a step that prints nothing for LIMIT seconds, and kills what it leaves behind. Each test that ends prints a mark.
 LIMIT ?= 1200
-WITHIN := $(PYTHON) -I $(CURDIR)/test/harness/bound.py
-BOUND = $(WITHIN) $(LIMIT)
+BOUND = $(PYTHON) -I $(HARNESS)/bound.py $(LIMIT)
+# Runs targets, and prints their progress, failures and totals. The target that uses it must have made compile.
+SUITES = $(PYTHON) -I $(HARNESS)/suites.py --make '$(MAKE) -s -o build -o compile' --logs $(TOOLS)/logs
 # Runs a command with its own mounts, and a network that has only loopback. $(call ISOLATED,FLAGS) maps the user in another way.
-ISOLATED = unshare $(or $(1),--map-root-user) --net --mount $(CURDIR)/test/harness/loopback.sh
+ISOLATED = $(HARNESS)/loopback.sh $(or $(1),--map-root-user)
+# For the suites in test/. A test that takes ten minutes prints its stacks, and continues.
+PYTEST := -B -m pytest -ra -p no:cacheprovider -o faulthandler_timeout=600
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
-# More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
-GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(WITHIN) 0 $(GO) test -vet=off -parallel 6 -timeout 20m
+# golangci-lint runs go vet.
+GO_BOUND = $(BOUND) $(PYTHON) -I $(HARNESS)/gotest.py $(GO) test -json -vet=off -timeout 0
+# Go's cache of results does not notice a change in an outside program.
+GO_SUITE = $(GO_BOUND) -count=1
+# More tests run at once than there are cores, since clusters mostly wait.
+GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO_BOUND) -parallel 6
+# Tests collect garbage as rarely as a real node does, except under the race detector, which multiplies their memory.
+RARE_GC := GOGC=400
 ifeq ($(shell uname),Darwin)
 # The default is too long for the paths of unix sockets.
 export TMPDIR := /private/tmp
@@ -60,9 +71,38 @@ PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
 $(TOOLS)/go/%:
 	GOBIN=$(@D) $(GO) install $(*D)
 
-.PHONY: help
-help: ## List the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  %-16s %s\n", $$1, $$2 }'
+# Coding agents expect ripgrep beside Node.
+NODE := $(TOOLS)/node
+$(NODE)/installed:
+	rm -rf $(@D)
+	micromamba create -y -q -p $(@D) -c conda-forge nodejs=24.16 ripgrep
+	touch $@
+
+# Installs a rule's first prerequisite, a package.json, beside its target. Node gets hard links there, which still work
+# when a test mounts that directory elsewhere.
+define NPM_INSTALL
+mkdir -p $(@D) && cp $< $(@D) && rm -rf $(@D)/node && cp -al $(NODE) $(@D)/node
+cd $(@D) && PATH=$(NODE)/bin:$$PATH npm install --loglevel=error --ignore-scripts --no-audit --no-fund
+endef
+
+# $(call UNPACK,PACKAGE,PATTERN) unpacks a package beside a rule's target, with those of its dependencies that match.
+# Their names differ between Debian and Ubuntu.
+define UNPACK
+rm -rf $(@D) && mkdir -p $(@D)
+download() { apt-get download -q $(1) $$(apt-cache depends $(1) | awk '$$1 == "Depends:" && /$(2)/ { print $$2 }'); }; \
+	cd $(@D) && { download || { apt-get update -q && download; }; }
+for deb in $(@D)/*.deb; do dpkg -x $$deb $(@D) || exit 1; done
+endef
+
+MAIN_TARGETS := build demo test check test-release test-slow reference help-all
+DESCRIBE = awk -F ':.*\#\# ' '/^[a-z-]+:/ && NF == 2 { printf "  %-22s %s\n", $$1, $$2 }'
+
+.PHONY: help help-all
+help:
+	@for target in $(MAIN_TARGETS); do grep "^$$target:" Makefile; done | $(DESCRIBE)
+
+help-all: ## List all targets. CONTRIBUTING.md says what each suite needs
+	@$(DESCRIBE) $(MAKEFILE_LIST) | sort
 
 .PHONY: build
 build: ## Build bin/hexrd
@@ -79,8 +119,9 @@ demo: build ## Build, and show the main job on a three-node cluster
 .PHONY: test
 test: ## Run every package's tests, the Python tests and the tour
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
-	$(MAKE) -j2 compile $(VENV)/installed
-	$(MAKE) -j3 test-clusters test-python test-units test-tour
+	@echo "Building hexrd and installing the Python packages, which takes some minutes the first time"
+	@$(MAKE) -s -j2 compile $(VENV)/sdk
+	@$(SUITES) --jobs 3 test-clusters test-python test-units test-tour
 
 # Compile first, so that no compiler slows down the tests' clusters. Tests run bin/test/hexrd, which has the fault points.
 .PHONY: compile
@@ -90,11 +131,11 @@ compile: build
 # A package runs up to 18 nodes in one process. With more packages at once, two cores starve them into timeouts.
 .PHONY: test-clusters
 test-clusters: compile
-	$(GO_TEST) -short -p 2 $(filter-out $(LINUX_ONLY),$(CLUSTERS))
+	@$(RARE_GC) $(GO_TEST) -short -p 2 $(filter-out $(LINUX_ONLY),$(CLUSTERS))
 
 .PHONY: test-units
 test-units: compile
-	$(GO_TEST) -short -p 1 $(filter-out $(LINUX_ONLY),$(UNITS))
+	@$(RARE_GC) $(GO_TEST) -short -p 1 $(filter-out $(LINUX_ONLY),$(UNITS))
 
 .PHONY: test-tour
 test-tour: build
@@ -106,17 +147,18 @@ check: ## Run the linters, the type checkers and the race detector (needs a C co
 	$(MAKE) test-race
 
 .PHONY: test-race
-test-race: compile ## Run the Go tests of make test under the race detector
+test-race: compile ## Run the Go tests, except the long ones, under the race detector
 	CGO_ENABLED=1 $(GO) build -race ./...
-	CGO_ENABLED=1 $(GO_TEST) -short -p 2 -race $(filter-out $(LINUX_ONLY),$(CLUSTERS) $(UNITS))
+	@CGO_ENABLED=1 $(GO_TEST) -short -p 2 -race $(filter-out $(LINUX_ONLY),$(CLUSTERS) $(UNITS))
 
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
+	$(MAKE) -j2 compile $(VENV)/installed
 	$(MAKE) jepsen-short SEED=11
-	$(MAKE) compile
 	$(MAKE) -j2 test-release-clusters test-release-clients
 
 # Most of these steps leave a core idle, so the two lists run side by side. Only the second one uses apt and micromamba.
+# test-release first makes what both need.
 .PHONY: test-release-clusters test-release-clients
 test-release-clusters:
 	$(MAKE) test-long
@@ -124,7 +166,9 @@ test-release-clusters:
 
 test-release-clients:
 	$(MAKE) fuzz-short
+	$(MAKE) test-python-long
 	$(MAKE) test-ui
+	$(MAKE) test-tpm
 	$(MAKE) test-dotenv
 	$(MAKE) test-clients
 	$(MAKE) test-sandbox
@@ -133,9 +177,12 @@ test-release-clients:
 	$(MAKE) deploy-check
 
 # Files in test/ add to these.
+SLOW := wheels fuzz-http test-tlog test-race-long
+
 .PHONY: test-slow
 test-slow: EXAMPLES = 20
-test-slow: wheels fuzz-http test-tlog test-race-long ## Run the checks that would take CI past an hour
+test-slow: compile ## Run the checks that would take CI past an hour, and list what was skipped
+	@EXAMPLES=$(EXAMPLES) $(SUITES) --may-skip $(SLOW)
 
 .PHONY: test-race-long
 test-race-long: compile ## Run the long tests of backups, keys and recovery under the race detector
@@ -172,17 +219,28 @@ release: ## Build programs, wheels, images, bills of materials and checksums of 
 
 .PHONY: test-long
 test-long: compile ## Run in full the tests that make test shortens or skips
-	files=$$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' .) && tests=$$(awk -f test/long.awk $$files) && \
-		$(GO_TEST) -p 1 -timeout 30m -run "$$tests" $$(echo $$files | xargs -n1 dirname | sort -u)
+	files=$$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(|testpace\.Costly\(' .) && tests=$$(awk -f test/long.awk $$files) && \
+		$(RARE_GC) $(GO_TEST) -p 2 -run "$$tests" $$(echo $$files | xargs -n1 dirname | sort -u)
 
-# grep passes on whole lines, so that pytest's dots don't run into the lines of go test.
-.PHONY: test-python
-test-python: SHELL := bash
-test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment
-	set -o pipefail; cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal | grep -a --line-buffered ^
+SDK_PYTEST = cd sdk/python && $(RARE_GC) HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 2 --dist worksteal
+
+.PHONY: test-python test-python-long test-python-all
+test-python: build $(VENV)/sdk ## Build the Python SDK's wheel, and test it from a clean virtual environment
+	$(SDK_PYTEST) -m 'not long'
+
+test-python-long: build $(VENV)/installed ## Run the Python tests that make test leaves out
+	$(SDK_PYTEST) -m long
+
+test-python-all: build $(VENV)/installed
+	$(SDK_PYTEST)
+
+# make test needs only $(VENV)/sdk. The other suites also get the clouds' SDKs and the agent frameworks.
+$(VENV)/installed: $(VENV)/sdk
+	cd sdk/python && $(VENV)/bin/pip install -q --no-compile $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS),aws,gcp,azure] --group long
+	touch $@
 
 # An edit of the SDK replaces only the SDK in the environment.
-$(VENV)/installed: $(VENV)/dependencies $(TOOLS)/wheel/built
+$(VENV)/sdk: $(VENV)/dependencies $(TOOLS)/wheel/built
 	$(VENV)/bin/pip install -q --force-reinstall --no-deps $(TOOLS)/wheel/*.whl
 	touch $@
 
@@ -195,7 +253,7 @@ $(VENV)/dependencies: sdk/python/pyproject.toml | $(TOOLS)/wheel/built
 
 $(TOOLS)/wheel/built: sdk/python/pyproject.toml sdk/python/hatch_build.py deploy/licenses.py $(shell find sdk/python/src -type f -not -name '*.pyc') | build
 	rm -rf $(@D)
-	$(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
+	$(PYTHON) -m pip wheel -q --disable-pip-version-check --no-deps -w $(@D) ./sdk/python
 	touch $@
 
 .PHONY: check-python
@@ -227,14 +285,15 @@ fuzz: ## Fuzz every decoder, and a node, for a minute each (FUZZTIME)
 	./fuzz.sh
 
 .PHONY: fuzz-http
+fuzz-http: LIMIT = 3600
 fuzz-http: $(SCHEMATHESIS) ## Fuzz three nodes with schemathesis, for some minutes (EXAMPLES)
-	HEXRD_SCHEMATHESIS=$(SCHEMATHESIS) HEXRD_EXAMPLES=$(EXAMPLES) $(GO) test ./test/system -run TestSchemaFuzzer -count=1 -timeout 60m -v
+	HEXRD_SCHEMATHESIS=$(SCHEMATHESIS) HEXRD_EXAMPLES=$(EXAMPLES) $(GO_SUITE) ./test/system -run TestSchemaFuzzer -v
 
 .PHONY: test-tlog
 test-tlog: ## Check an audit archive with tools that others wrote for transparency logs
 	mkdir -p $(TOOLS)/tlog
 	for tool in $(TLOG_TOOLS); do GOBIN=$(TOOLS)/tlog $(GO) install $$tool || exit 1; done
-	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/auditing/archive -run 'Fsck|Witness' -count=1 -v
+	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO_SUITE) ./cmd/hexrd/internal/auditing/archive -run 'Fsck|Witness' -v
 
 .PHONY: chromium
 chromium:
@@ -243,7 +302,7 @@ chromium:
 .PHONY: test-ui
 test-ui: chromium ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
 	mkdir -p $(TOOLS)/ui
-	HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./cmd/hexrd/internal/ui
+	HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO_SUITE) -tags browser -run TestInABrowser ./cmd/hexrd/internal/ui
 
 .PHONY: fuzz-short
 fuzz-short: ## Fuzz every decoder, and a node, for a second each

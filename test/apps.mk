@@ -5,20 +5,20 @@ APPS_HEXRD ?= $(TOOLS)/hexrd
 # The projects pin their own dependencies. This date pins the indirect ones.
 APPS_DATE := 2026-12-31T06:00:00Z
 
-test-slow: test-apps
+SLOW += test-apps
 
 # The network namespace has only loopback, so the applications reach only the stand-ins. No process outlives the PID namespace,
 # in which the shell stays to reap orphans.
 .PHONY: test-apps install-apps
-test-apps: build chromium $(VENV)/installed install-apps ## Run whole applications with .env and under hexrd, and compare them (APP; needs Linux, micromamba, ip, curl and openssl)
-	PATH=$(dir $(abspath $(APPS_HEXRD))):$(APPS_PATH):$$PATH HEXRD_APPS=$(APPS) PYTHONPATH=$(CURDIR)/test/harness \
+test-apps: build chromium $(VENV)/installed install-apps ## Run whole applications with .env and under hexrd, and compare them (APP)
+	PATH=$(dir $(abspath $(APPS_HEXRD))):$(NODE)/bin:$(APPS_PATH):$$PATH HEXRD_APPS=$(APPS) PYTHONPATH=$(CURDIR)/test/harness \
 		$(BOUND) $(call ISOLATED,--map-root-user --pid --mount-proc --kill-child) \
-		sh -c '$(VENV)/bin/python -B -m pytest -v --tb=short -p no:cacheprovider test/apps --ignore test/apps/compose --ignore test/apps/projects $(APP:%=--project %); exit $$?'
+		sh -c '$(VENV)/bin/python $(PYTEST) -v --tb=short test/apps --ignore test/apps/compose --ignore test/apps/projects $(APP:%=--project %); exit $$?'
 
 install-apps: $(APP:%=$(APPS)/%/installed)
 
-$(APPS_PATH)/uv:
-	micromamba create -y -q -p $(APPS)/tools -c conda-forge nodejs=24.16 uv=0.12
+$(APPS_PATH)/uv: | $(NODE)/installed
+	micromamba create -y -q -p $(APPS)/tools -c conda-forge uv=0.12
 
 # The tests mount .venv or node_modules into a copy of the project. A project with src is itself a package in .venv.
 $(APPS)/%/installed: test/apps/projects/%/pyproject.toml | $(APPS_PATH)/uv
@@ -30,5 +30,5 @@ $(APPS)/crewai/installed: $(shell find test/apps/projects/crewai/src -type f)
 
 $(APPS)/%/installed: test/apps/projects/%/package.json | $(APPS_PATH)/uv
 	mkdir -p $(@D) && cp $< $(@D)
-	cd $(@D) && PATH=$(APPS_PATH):$$PATH npm install --before $(APPS_DATE) --loglevel=error --ignore-scripts --no-audit --no-fund
+	cd $(@D) && PATH=$(NODE)/bin:$$PATH npm install --before $(APPS_DATE) --loglevel=error --ignore-scripts --no-audit --no-fund
 	touch $@

@@ -11,7 +11,7 @@ RELEASES := $(TOOLS)/releases
 OASDIFF := $(TOOLS)/go/github.com/oasdiff/oasdiff@v1.46.0/oasdiff
 GRIFFE := $(TOOLS)/griffe-2.5.0
 COMPAT_TEST = HEXRD_BIN=$(TOOLS)/hexrd HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
-	$(GO) test -vet=off -tags compat -count=1 -timeout 20m
+	$(GO_SUITE) -tags compat
 
 .PHONY: test-compat test-convert $(RELEASED:%=test-compat-%)
 test-compat: $(RELEASED:%=test-compat-%) test-convert ## Check that released programs and data keep working, and upgrade released clusters

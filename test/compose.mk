@@ -1,18 +1,14 @@
 COMPOSE := $(TOOLS)/compose
 
-# APP on the command line chooses among the other applications.
-ifeq ($(origin APP),file)
-test-apps: test-compose
-endif
+SLOW += test-compose
 
 .PHONY: test-compose
-test-compose: build $(VENV)/installed ## Run Compose projects on a Docker engine in its own namespaces (needs root, Debian 12, cgroup v1 and micromamba)
-	@if why=$$(deploy/check/kubelet.sh $(COMPOSE) check 2>&1); then \
-		$(MAKE) $(COMPOSE)/installed && \
-		PATH=$(dir $(abspath $(APPS_HEXRD))):$(COMPOSE)/debian/usr/bin:$(COMPOSE)/debian/usr/sbin:$$PATH HEXRD_COMPOSE=$(COMPOSE) HEXRD_APPS=$(APPS) \
+test-compose: ## Run Compose projects on a Docker engine in its own namespaces
+	@$(REQUIRE_CONTAINERS)
+	$(MAKE) build $(VENV)/installed $(COMPOSE)/installed
+	PATH=$(dir $(abspath $(APPS_HEXRD))):$(COMPOSE)/debian/usr/bin:$(COMPOSE)/debian/usr/sbin:$$PATH HEXRD_COMPOSE=$(COMPOSE) HEXRD_APPS=$(APPS) \
 		PYTHONPATH=$(CURDIR)/test/harness $(BOUND) test/apps/compose/confine.sh \
-		$(VENV)/bin/python -B -m pytest -v --tb=short -p no:cacheprovider --confcutdir test/apps test/apps/compose; \
-	else echo "SKIPPED: $$why"; fi
+		$(VENV)/bin/python $(PYTEST) -v --tb=short --confcutdir test/apps test/apps/compose
 
 # Debian's packages are only unpacked, because installing them would start an engine on the machine.
 $(COMPOSE)/installed: DEBS = docker.io containerd runc iptables libip4tc2 libip6tc2 libxtables12 libdevmapper1.02.1 libseccomp2

@@ -3,7 +3,7 @@ FRAMEWORKS := crewai==1.15.44 autogen-agentchat==0.7.5 'autogen-ext[openai]==0.7
 	llama-index-core==0.14.26 llama-index-llms-openai==0.9.1 agent-framework-core==1.26.0 agent-framework-openai==1.18.2 \
 	sentry-sdk==3.1.0 ddtrace==4.16.1 opentelemetry-instrumentation-threading==0.66b2 opentelemetry-sdk==1.45.2
 
-test-slow: test-frameworks
+SLOW += test-frameworks
 
 # Plugins are off, because ddtrace's would load ddtrace into pytest itself.
 .PHONY: test-frameworks

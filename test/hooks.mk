@@ -1,22 +1,21 @@
 HOOKS := $(TOOLS)/hooks
 
-test-slow: test-hooks
+SLOW += test-hooks
 
 .PHONY: test-hooks
-test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest newest) ## Run clients that ignore HTTPS_PROXY under --proxy (needs Linux, bubblewrap, micromamba and openssl)
-	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(HOOKS)/newest/bin/node" \
-		$(GO) test -vet=off -count=1 -exec "$(ISOLATED)" ./cmd/hexrd/internal/run/hooks
+test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest newest) ## Run clients that ignore HTTPS_PROXY under --proxy
+	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(NODE)/bin/node" \
+		$(GO_SUITE) -exec "$(ISOLATED)" ./cmd/hexrd/internal/run/hooks
 	$(SANDBOX_PYTEST) test/hooks
 
 $(HOOKS)/oldest:
 	micromamba create -y -q -p $@ -c conda-forge nodejs=20.20 python=3.9
 
 $(HOOKS)/newest:
-	micromamba create -y -q -p $@ -c conda-forge nodejs=24.16 python=3.14
+	micromamba create -y -q -p $@ -c conda-forge python=3.14
 
-$(HOOKS)/npm-installed: test/hooks/package.json | $(HOOKS)/newest
-	cp $< $(@D)
-	cd $(@D) && PATH=$(@D)/newest/bin:$$PATH npm install --loglevel=error --ignore-scripts --no-audit --no-fund
+$(HOOKS)/npm-installed: test/hooks/package.json | $(NODE)/installed
+	$(NPM_INSTALL)
 	touch $@
 
 # Only with-sdk has the wheel, whose .pth file would cover up a fault in sitecustomize.

@@ -1,6 +1,6 @@
 PYTHON_HOSTS := gunicorn==27.0.1 gevent==26.9.0 loguru==0.8.0 sentry-sdk==3.1.0 groq==1.7.0 opentelemetry-sdk==1.46.2 pytest==9.2.0 cryptography==51.0.1
 
-test-slow: test-python-hosts
+SLOW += test-python-hosts
 
 # The environment has no OpenAI library, because tracing Groq's client must work without it.
 .PHONY: test-python-hosts

@@ -3,11 +3,11 @@ KEYCLOAK := $(TOOLS)/keycloak/$(KEYCLOAK_VERSION)
 # Keycloak runs only briefly, so the optimizing compiler would cost more than it saves.
 KEYCLOAK_JAVA := -Xmx1g -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Duser.home=$(KEYCLOAK)/home
 
-test-slow: test-keycloak
+SLOW += test-keycloak
 
 .PHONY: test-keycloak
-test-keycloak: build $(KEYCLOAK)/installed ## Sign in and connect at a real Keycloak (needs Linux, Java 17 and Maven)
-	$(GO) test -vet=off -tags oauth,people -run TestKeycloak -count=1 -timeout 20m -exec "env -i 'PATH=$$PATH' HEXRD_BIN=$(TOOLS)/hexrd \
+test-keycloak: build $(KEYCLOAK)/installed ## Sign in and connect at a real Keycloak
+	$(GO_SUITE) -tags oauth,people -run TestKeycloak -exec "env -i 'PATH=$$PATH' HEXRD_BIN=$(TOOLS)/hexrd \
 		HEXRD_OAUTH=$(TOOLS)/oauth HEXRD_KEYCLOAK=$(KEYCLOAK) 'JAVA_OPTS=$(KEYCLOAK_JAVA)' $(ISOLATED)" ./test/oauth
 
 $(KEYCLOAK)/installed:

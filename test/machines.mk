@@ -1,10 +1,11 @@
-test-slow: test-machines
+SLOW += test-machines
 
 .PHONY: test-machines
-test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md on five containers with systemd and sshd (needs root and Debian 12)
+test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md on five containers with systemd and sshd
+	@[ $$(id -u) = 0 ] || { echo "$@ cannot run: its containers need root"; exit 1; }
 	command -v systemd-nspawn && command -v ssh || { apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container openssh-client; }
 	PATH=$(TOOLS):$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness SSHD=$(TOOLS)/sshd \
-		$(BOUND) unshare --net --mount --pid --fork --mount-proc $(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/machines
+		$(BOUND) unshare --net --mount --pid --fork --mount-proc $(VENV)/bin/python $(PYTEST) -xq test/machines
 
 # Only the containers unpack these, so no sshd starts on this machine.
 $(TOOLS)/sshd/installed: DEBS = openssh-server libwrap0 libnsl2 sudo

@@ -1,10 +1,10 @@
 OAUTH := $(TOOLS)/oauth
 
-test-slow: test-oauth
+SLOW += test-oauth
 
 .PHONY: test-oauth
-test-oauth: build chromium $(OAUTH)/installed ## Broker tokens from a real OAuth server, and a GitHub App for git and gh (needs micromamba, Node and Chromium)
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OAUTH=$(OAUTH) $(GO) test -tags oauth -count=1 -timeout 20m ./test/oauth
+test-oauth: build chromium $(OAUTH)/installed ## Broker tokens from a real OAuth server, and a GitHub App for git and gh
+	$(GO_SUITE) -tags oauth -exec "env -i 'PATH=$$PATH' HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OAUTH=$(OAUTH) $(ISOLATED)" ./test/oauth
 
 $(OAUTH)/installed: test/oauth.mk
 	rm -rf $(@D) && mkdir -p $(@D)

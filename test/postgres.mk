@@ -2,10 +2,10 @@ POSTGRES := $(TOOLS)/postgres
 # The tests get a network with only loopback. Nobody is mapped to root there, because PostgreSQL refuses to run as root.
 POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(POSTGRES)/pooler/usr/sbin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
 	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) \
-	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) python -B -m pytest -q -p no:cacheprovider
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) python $(PYTEST) -q
 
 .PHONY: test-postgres
-test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node's drivers and PgBouncer with the broker (needs Debian 12, micromamba and Node)
+test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node's drivers and PgBouncer with the broker
 	$(POSTGRES_PYTEST) test/postgres
 
 .PHONY: bench-postgres
@@ -21,10 +21,7 @@ $(POSTGRES)/installed: test/postgres.mk
 		'psycopg[binary]==3.3.11' psycopg-pool==3.3.4 psycopg2-binary==2.9.13 asyncpg==0.32.0 dj-database-url==3.0.1 'sqlalchemy[asyncio]==2.1.10'
 	touch $@
 
-# conda-forge has no PgBouncer. Debian's is only unpacked, because installing it would start a service.
-$(POSTGRES)/pooler/installed: DEBS = 'pgbouncer=1.18.*' libevent-2.1-7 libc-ares2
+# conda-forge has no PgBouncer. The system's package is only unpacked, because installing it would start a service.
 $(POSTGRES)/pooler/installed: $(POSTGRES)/installed
-	mkdir -p $(@D)
-	cd $(@D) && { apt-get download -q $(DEBS) || { apt-get update -q && apt-get download -q $(DEBS); }; }
-	for deb in $(@D)/*.deb; do dpkg -x $$deb $(@D) || exit 1; done
+	$(call UNPACK,pgbouncer,libevent|ares)
 	touch $@

@@ -1,18 +1,14 @@
 PRESETS := $(TOOLS)/presets
 
-test-slow: test-presets
+SLOW += test-presets
 
 # The network namespace has only loopback, so a client that misses the broker reaches nobody.
 .PHONY: test-presets
-test-presets: build $(PRESETS)/npm-installed $(PRESETS)/pip-installed ## Run each preset's Python and Node clients through the broker (needs Linux and micromamba)
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) $(GO) test -tags clients -count=1 -timeout 20m -exec "$(ISOLATED)" ./test/presets
+test-presets: build $(PRESETS)/npm-installed $(PRESETS)/pip-installed ## Run each preset's Python and Node clients through the broker
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) $(GO_SUITE) -tags clients -exec "$(ISOLATED)" ./test/presets
 
-$(PRESETS)/node/bin/node:
-	micromamba create -y -q -p $(PRESETS)/node -c conda-forge nodejs=24.16
-
-$(PRESETS)/npm-installed: test/presets/testdata/package.json | $(PRESETS)/node/bin/node
-	cp $< $(@D)
-	cd $(@D) && PATH=$(@D)/node/bin:$$PATH npm install --loglevel=error --ignore-scripts --no-audit --no-fund
+$(PRESETS)/npm-installed: test/presets/testdata/package.json | $(NODE)/installed
+	$(NPM_INSTALL)
 	touch $@
 
 $(PRESETS)/pip-installed: test/presets/testdata/requirements.txt

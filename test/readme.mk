@@ -1,6 +1,6 @@
 README := $(TOOLS)/readme
 
-test-slow: test-readme
+SLOW += test-readme
 
 # The commands run without a network, so pip gets the packages from a directory.
 .PHONY: test-readme

@@ -1,11 +1,11 @@
 # The network namespace has only loopback. Root needs no user namespace, and so can run the commands as a real ordinary user.
 SANDBOX_PYTEST = TOOLS=$(TOOLS) PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/test/agents:$(TOOLS)/agents/terminal $(BOUND) \
-	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-root-user)) $(VENV)/bin/python -B -m pytest -q -p no:cacheprovider
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-root-user)) $(VENV)/bin/python $(PYTEST) -q
 
-test-slow: test-sandbox-programs test-sandbox-agents
+SLOW += test-sandbox-programs test-sandbox-agents
 
 .PHONY: test-sandbox test-sandbox-programs test-sandbox-agents bench-sandbox
-test-sandbox: build $(VENV)/installed ## Check what hexrd run --sandbox allows and stops (needs Linux, bubblewrap, curl, git, ip and openssl)
+test-sandbox: build $(VENV)/installed ## Check what hexrd run --sandbox allows and stops
 	$(SANDBOX_PYTEST) test/sandbox
 
 test-sandbox-programs: build $(VENV)/installed $(TOOLS)/agents/npm/installed $(TOOLS)/agents/terminal/installed $(TOOLS)/postgres/installed ## Run opencode, Node, package managers and psql in the sandbox

@@ -1,5 +1,6 @@
-test-slow: test-soak
+SLOW += test-soak
 
 .PHONY: test-soak
+test-soak: LIMIT = 3600
 test-soak: ## Send 50,000 requests with early and late answers, directly and through a broker (SEED)
-	$(GO) test -vet=off -count=1 -timeout 60m -v -run '^TestSoak$$' ./broker -soak.requests 50000 -soak.seed $(SEED)
+	$(GO_SUITE) -v -run '^TestSoak$$' ./broker -soak.requests 50000 -soak.seed $(SEED)

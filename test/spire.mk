@@ -1,12 +1,12 @@
 SPIRE := $(TOOLS)/spire@v1.13.3
 
 # The network namespace has only loopback, so SPIRE reaches nothing outside, and the ports can be fixed.
-test-slow: test-spire
+SLOW += test-spire
 
 .PHONY: test-spire
-test-spire: build $(VENV)/installed $(SPIRE)/installed ## Run three nodes, a broker and two roles with a real SPIRE (needs Linux, a C compiler, ip and openssl)
+test-spire: build $(VENV)/installed $(SPIRE)/installed ## Run three nodes, a broker and two roles with a real SPIRE
 	PATH=$(TOOLS):$(SPIRE):$$PATH PYTHONPATH=$(CURDIR)/test/harness $(BOUND) $(ISOLATED) \
-		$(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/spire
+		$(VENV)/bin/python $(PYTEST) -xq test/spire
 
 # SPIRE is built in a module of its own, unoptimized to save time. Its SQLite needs cgo.
 $(TOOLS)/spire@%/installed:

@@ -1,14 +1,14 @@
 VAULT_CLIENTS := $(TOOLS)/vault-clients
 VAULT_INSTALLED := $(foreach dir,conda npm python spring,$(VAULT_CLIENTS)/$(dir)/installed)
 
-test-slow: test-vault
+SLOW += test-vault
 
 .PHONY: test-vault
-test-vault: build $(VAULT_INSTALLED) ## Run Vault's own clients against three nodes, and compare with a Vault server (needs Linux, micromamba, Node and Maven)
+test-vault: build $(VAULT_INSTALLED) ## Run Vault's own clients against three nodes, and compare with a Vault server
 	$(GO) build -C test/vault/goclient -o $(VAULT_CLIENTS)/goclient .
 	PATH=$(TOOLS):$(VAULT_CLIENTS):$(VAULT_CLIENTS)/conda/bin:$$PATH NODE_PATH=$(VAULT_CLIENTS)/npm/node_modules \
 		SPRING_JARS=$(VAULT_CLIENTS)/spring PYTHONPATH=$(CURDIR)/test/harness $(BOUND) $(ISOLATED) \
-		$(VAULT_CLIENTS)/python/bin/python -B -m pytest -xq -p no:cacheprovider test/vault
+		$(VAULT_CLIENTS)/python/bin/python $(PYTEST) -xq test/vault
 
 $(VAULT_CLIENTS)/conda/installed: test/vault.mk
 	rm -rf $(@D)

@@ -24,10 +24,12 @@ jobs:
           - {target: test, os: ubuntu-latest}
           - {target: test, os: macos-latest}
           - {target: check, os: ubuntu-latest}
+          - {target: test-compat, os: ubuntu-latest}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # test-compat builds the released commits
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"

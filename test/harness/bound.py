@@ -1,16 +1,17 @@
 """Usage: bound.py SECONDS COMMAND...
 
-Runs a test command with a time limit (0: none). At the limit, the command gets the signal that makes it report.
+Runs a test command until it exits, or prints nothing for SECONDS (0: no limit). It then gets the signal that makes it report.
 However it exits, the processes that it left behind are killed, even detached ones such as a dev cluster. That part needs Linux.
 """
 
 import contextlib
 import ctypes
 import os
+import select
 import signal
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 GRACE = 60  # seconds for the report
@@ -18,13 +19,23 @@ TIMED_OUT = 124  # the exit status of timeout(1)
 PR_SET_CHILD_SUBREAPER = 36
 
 
+def all_processes() -> Iterator[tuple[int, ...]]:
+    """Yields each process's ID, parent and process group."""
+    if sys.platform != "linux":
+        for line in subprocess.check_output(["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid="]).splitlines():
+            yield tuple(map(int, line.split()))
+        return
+    for process in Path("/proc").glob("[0-9]*"):  # containers often lack ps
+        with contextlib.suppress(OSError):
+            _, parent, group, *_ = (process / "stat").read_bytes().rpartition(b")")[2].split()
+            yield int(process.name), int(parent), int(group)
+
+
 def descendants() -> dict[int, int]:
     """Maps each process below this one to its process group."""
     children: dict[int, dict[int, int]] = {}
-    for process in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):
-            _, parent, group, *_ = (process / "stat").read_bytes().rpartition(b")")[2].split()
-            children.setdefault(int(parent), {})[int(process.name)] = int(group)
+    for pid, parent, group in all_processes():
+        children.setdefault(parent, {})[pid] = group
     found, parents = {}, [os.getpid()]
     while parents:
         below = children.pop(parents.pop(), {})
@@ -39,8 +50,18 @@ def send(number: int, processes: Iterable[int]) -> None:
             os.kill(pid, number)
 
 
+def relay(pipe: int, wait: float) -> bool:
+    """Prints all that is in the pipe, and returns whether there was anything."""
+    if not select.select([pipe], [], [], wait)[0]:
+        return False
+    sys.stdout.buffer.write(os.read(pipe, 1 << 20))
+    sys.stdout.buffer.flush()
+    return True
+
+
 def run(seconds: int, command: list[str]) -> int:
-    child, stopped = subprocess.Popen(command), False
+    reader, writer = os.pipe()
+    child, stopped = subprocess.Popen(command, stdout=writer, stderr=writer), False
 
     def stop(*_: object) -> None:
         nonlocal stopped
@@ -56,10 +77,12 @@ def run(seconds: int, command: list[str]) -> int:
     signal.alarm(seconds)
     pid = status = 0
     while pid != child.pid:  # also reaps orphans, as init would
-        pid, status = os.wait()
+        pid, status = os.waitpid(-1, os.WNOHANG)
+        if relay(reader, wait=0 if pid else 0.05) and not stopped:
+            signal.alarm(seconds)
     signal.alarm(0)
     if stopped:
-        print("out of time:", *command, file=sys.stderr)
+        print(f"\nstopped: the step was terminated, or made no progress for {seconds} seconds (LIMIT)", file=sys.stderr)
         return TIMED_OUT
     return os.WEXITSTATUS(status) if os.WIFEXITED(status) else 128 + os.WTERMSIG(status)
 
@@ -73,7 +96,7 @@ def main() -> int:
     try:
         return run(int(sys.argv[1]), sys.argv[2:])
     finally:
-        while left := descendants():
+        while sys.platform == "linux" and (left := descendants()):
             send(signal.SIGKILL, left)
             os.wait()
 

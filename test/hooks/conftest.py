@@ -62,7 +62,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     sh("mount -t tmpfs -o ro tmpfs /var/lib")  # as for a user, or in a read-only container
     sh.env = QUIET | {
         "HOME": str(sh.directory),
-        "PATH": f"{TOOLS}:{HOOKS}/python/bin:{HOOKS}/newest/bin:/usr/bin:/bin",
+        "PATH": f"{TOOLS}:{HOOKS}/python/bin:{HOOKS}/node/bin:{HOOKS}/newest/bin:/usr/bin:/bin",
         "HOOKS": str(HOOKS),
         "SSL_CERT_FILE": str(pem),
         "NODE_EXTRA_CA_CERTS": str(pem),

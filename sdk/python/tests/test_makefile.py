@@ -1,9 +1,10 @@
-"""What the Makefile does on other machines: it chooses a Go that works, and a time limit reports and cleans up."""
+"""What the Makefile does on other machines: it chooses a Go that works, stops only a stalled step, and reports every failure."""
 
 from __future__ import annotations
 
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -33,6 +34,25 @@ def test_that_hangs():
     time.sleep(600)
 """
 
+GO_SUITE = """package it
+import ("os"; "syscall"; "testing"; "time")
+func TestPasses(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Log("noise") }) }
+func TestSkips(t *testing.T) { t.Skip("no TPM") }
+func TestFails(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("the cause") }) }
+func TestPanics(t *testing.T) { panic("boom") }
+func TestIsKilled(t *testing.T) { syscall.Kill(os.Getpid(), syscall.SIGKILL); time.Sleep(time.Hour) }
+func TestHangs(t *testing.T) { os.WriteFile("hangs", nil, 0o600); time.Sleep(time.Hour) }
+"""
+HARNESS = REPOSITORY / "test/harness"
+GO_TEST = [sys.executable, str(HARNESS / "gotest.py"), "go", "test", "-json", "-vet=off", "-ldflags=-s -w"]
+MAKEFILE = f"""
+Test%: ; {shlex.join(GO_TEST)} it_test.go -run $@
+broken: ; {shlex.join(GO_TEST)} broken_test.go
+python: ; "{sys.executable}" -m pytest -q --disable-plugin-autoload
+killed: ; kill -9 $$$$
+pods: ; echo "$@ cannot run: no root"; exit 1
+"""
+
 
 def test_a_go_that_is_too_new_is_replaced_or_refused(tmp_path: Path) -> None:
     (go := tmp_path / "go").write_text(GO)
@@ -52,12 +72,13 @@ def test_a_go_that_is_too_new_is_replaced_or_refused(tmp_path: Path) -> None:
     assert build(too_new, advised).stdout == build(too_new, "auto").stdout == f"{advised}\n"
 
 
+@pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a process adopt orphans")
 def test_the_time_limit_prints_failures_and_leaves_no_cluster(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(SUITE)
     env = {name: os.environ[name] for name in ("PATH", "HEXRD_BIN")} | {"HOME": str(tmp_path)}
     env |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": "xdist.plugin"}  # the others load slowly
-    command = [sys.executable, REPOSITORY / "test/harness/bound.py", "240", sys.executable, "-m", "pytest", "-q", "-n1"]
+    command = [sys.executable, HARNESS / "bound.py", "240", sys.executable, "-m", "pytest", "-q", "-n1"]
     with subprocess.Popen(command, cwd=tmp_path, env=env, stdout=subprocess.PIPE, text=True) as bound:
         eventually((tmp_path / "hangs").exists)
         bound.send_signal(signal.SIGALRM)  # the limit
@@ -66,3 +87,55 @@ def test_the_time_limit_prints_failures_and_leaves_no_cluster(tmp_path: Path) ->
     assert bound.returncode == 124
     assert "FAILED test_it.py::test_that_fails" in report
     assert b"nothing to stop" in subprocess.run([env["HEXRD_BIN"], "dev", "stop"], env=env, capture_output=True).stderr
+
+
+def test_output_restarts_the_time_limit() -> None:
+    bound = [sys.executable, HARNESS / "bound.py"]
+    assert subprocess.run([*bound, "1", "sh", "-c", "ulimit -c 0; echo once; exec sleep 600"]).returncode == 124
+
+    # The timer is recorded instead of set, so the machine's speed does not matter.
+    script = "import bound, signal; signal.alarm = lambda n: print(n, flush=True); bound.run(7, ['echo', 'progress'])"
+    assert subprocess.check_output([sys.executable, "-Bc", script], cwd=HARNESS).split() == [b"7", b"progress", b"7", b"0"]
+
+
+@pytest.mark.long
+def test_a_hung_go_test_ends_with_its_name_and_stack(tmp_path: Path) -> None:
+    (tmp_path / "it_test.go").write_text(GO_SUITE)
+    command = [sys.executable, HARNESS / "bound.py", "240", *GO_TEST, "it_test.go", "-run", "Passes|Hangs"]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as bound:
+        eventually((tmp_path / "hangs").exists)
+        bound.send_signal(signal.SIGALRM)  # the limit
+        report, _ = bound.communicate()
+
+    assert bound.returncode == 124
+    assert "\n--- FAIL: TestHangs" in report and ".TestHangs(" in report
+
+
+@pytest.mark.long
+def test_only_a_suite_that_ran_and_passed_passes(tmp_path: Path) -> None:
+    (tmp_path / "Makefile").write_text(MAKEFILE)
+    (tmp_path / "it_test.go").write_text(GO_SUITE)
+    (tmp_path / "broken_test.go").write_text("package it\nvar _ = missing")
+    (tmp_path / "test_it.py").write_text("def test_passes(): pass\ndef test_fails(): assert False")
+
+    def run(*arguments: str) -> subprocess.CompletedProcess[str]:
+        command = [sys.executable, HARNESS / "suites.py", "--make", "make -s", "--logs", "logs", *arguments]
+        return subprocess.run(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True)
+
+    bad = ["TestSkips", "TestFails", "TestPanics", "TestIsKilled", "broken", "python", "killed", "pods"]
+    failed = run("TestPasses", *bad)
+    totals = "Go: 1 passed, 3 failed, 1 skipped. Python: 1 passed, 1 failed, 0 skipped."
+    assert (failed.returncode, failed.stdout.splitlines()[-1]) == (1, f"FAIL ({', '.join(bad)}). {totals}")
+    for text in (
+        "\n--- FAIL: TestFails ",
+        "the cause",
+        "panic: boom",
+        "undefined: missing",
+        "\nFAILED test_it.py::test_fails",
+    ):
+        assert text in failed.stdout
+    assert "noise" not in failed.stdout
+
+    skipped = run("--may-skip", "TestPasses", "pods")
+    assert skipped.returncode == 0
+    assert "\nSKIPPED pods: no root\nPASS. Go: 1 passed" in skipped.stdout
