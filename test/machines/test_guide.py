@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 from conftest import boot, destroy
+from shell import Shell
 
 GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text().replace("/media/offline", "$HOME/offline")
 BUCKETS = {"backups": "/var/lib/hexrd-backup/", "audit": "/var/lib/hexrd-archive/"}
@@ -127,6 +128,28 @@ def test_renewal(sh):
     assert_all_are_installed(sh)
     sh.wait_for("ssh root@node1 journalctl -u hexrd | grep 'identity files reloaded'")
     assert sh(unchanged) == before
+
+
+def test_a_renewal_leaves_stopped_units_stopped(sh: Shell) -> None:
+    sh("ssh root@node1 systemctl disable --now hexrd@keysync && ssh root@node4 systemctl stop hexrd")
+    report = sh(f"hexrd cert renew keysync node4 {CA_KEY} 2>&1")
+    assert_all_are_installed(sh)
+    sh("ssh root@node1 '! systemctl is-enabled hexrd@keysync && systemctl enable hexrd@keysync'")
+    stopped = re.findall(r"on (\S+): note: .*`(systemctl start (.*))`", report)
+    assert {host for host, _, _ in stopped} == {"root@node1", "root@node4"}
+    for host, advice, unit in stopped:
+        sh(f"ssh {host} '! systemctl is-active {unit} && {advice}'")
+    sh.wait_for("hexrd status | grep '1 more of 4'")
+
+
+def test_a_cloud_image_names_its_user(sh: Shell) -> None:
+    keys = sh.directory / "machines/node4/etc/ssh/authorized_keys"
+    key = keys.read_text()
+    keys.write_text(f"""command="echo 'Please login as the user \\"ops\\".\a';echo;exit 142" {key}""")
+    refusal = sh("hexrd install node4 --ssh root@node4", code=1)
+    keys.write_text(key)
+    assert 'Please login as the user "ops".' in refusal
+    assert "\a" not in refusal
 
 
 def test_another_key_needs_replace_and_can_be_undone(sh):

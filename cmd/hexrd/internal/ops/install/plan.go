@@ -48,6 +48,7 @@ type Config struct {
 	Addrs   []string // empty: as installed, or else those that this machine's node joins
 	Command []string // hexrd's arguments; empty: as installed
 	Replace bool     // accept a certificate that is older than the installed one, or from another CA
+	Renewal bool     // neither enable the unit, nor start it if it is stopped
 
 	root string // tests plan for a directory instead of the machine
 }
@@ -160,10 +161,6 @@ func (p *plan) has(name string, text []byte) bool {
 		old, err = os.ReadFile(p.at(name))
 	}
 	return err == nil && slices.Equal(old, text)
-}
-
-func (p *plan) launch(verb, unit string) {
-	p.steps = append(p.steps, command("systemctl", "daemon-reload"), command("systemctl", "enable", unit), command("systemctl", verb, unit), staysUp(unit))
 }
 
 func (p *plan) at(name string) string { return filepath.Join(cmp.Or(p.root, "/"), name) }

@@ -43,12 +43,11 @@ func Install(ctx context.Context, c Config, host string, what install.Config) er
 // delivery is one directory's installation on one host.
 type delivery struct {
 	Config
-	host    string
-	cert    certdir.Certificate
-	parcel  install.Parcel
-	was     certdir.Record
-	next    certdir.Record // to store after a success
-	renewal bool           // only update the identity of an existing installation
+	host   string
+	cert   certdir.Certificate
+	parcel install.Parcel
+	was    certdir.Record
+	next   certdir.Record // to store after a success
 }
 
 func newDelivery(c Config, host string, what install.Config) (_ *delivery, err error) {
@@ -158,9 +157,9 @@ func (d *delivery) decide(found install.Presence, publicKey []byte) (o order, er
 	case d.moves(found) && !found.HasKey && !d.parcel.Replace:
 		return o, fmt.Errorf("%s is already installed on %s, where it would no longer be renewed. To move it, add --replace. "+
 			"To run both, get another directory from `hexrd cert issue --name`", d.cert.Dir, d.recordedPlace())
-	case d.renewal && (!found.Installed || !found.HasKey && !d.cert.HasKey()):
+	case d.parcel.Renewal && (!found.Installed || !found.HasKey && !d.cert.HasKey()):
 		return o, fmt.Errorf("the host no longer has this certificate's key. To give it a new one, run `%s`", d.commandLine())
-	case d.renewal:
+	case d.parcel.Renewal:
 		o.Parcel = identityOf(o.Parcel)
 	case found.Service != "" && !found.Installed:
 		o.Parcel, err = d.withRecordedSettings(o.Parcel)

@@ -79,11 +79,10 @@ func Renew(ctx context.Context, c Config, certs []certdir.Certificate) Renewal {
 }
 
 func renewOn(ctx context.Context, c Config, host string, cert certdir.Certificate) (certdir.Certificate, error) {
-	d, err := newDelivery(c, host, install.Config{Dir: cert.Dir})
+	d, err := newDelivery(c, host, install.Config{Dir: cert.Dir, Renewal: true})
 	if err != nil {
 		return cert, err
 	}
-	d.renewal = true
 	d.Show = func(step install.Step) error {
 		if strings.HasPrefix(step.What, "warning: ") || strings.HasPrefix(step.What, "note: ") {
 			_, _ = fmt.Fprintf(c.Stderr, "%s on %s: %s\n", cert.Dir, host, step.What)

@@ -96,9 +96,11 @@ func (s *session) ask(o order) (reply, error) {
 
 // next returns the host's next reply, or its error.
 func (s *session) next() (r reply, _ error) {
+	var lastLine string // that is no reply: a cloud image refuses root by printing which user to log in as
 	for s.replies.Scan() {
 		_, text, marked := strings.Cut(s.replies.Text(), replyMark)
 		if !marked {
+			lastLine = cmp.Or(strings.TrimSpace(s.replies.Text()), lastLine)
 			continue
 		}
 		switch err := json.Unmarshal([]byte(text), &r); {
@@ -115,7 +117,11 @@ func (s *session) next() (r reply, _ error) {
 	if s.cmd.ProcessState.ExitCode() == sshFailed {
 		return r, errUnreachable
 	}
-	return r, cmp.Or(s.replies.Err(), fmt.Errorf("the installation stopped early (%s)", s.cmd.ProcessState))
+	stopped := fmt.Errorf("the installation stopped early (%s)", s.cmd.ProcessState)
+	if lastLine != "" {
+		stopped = fmt.Errorf("%w. The host's last line was: %.500s", stopped, hexrv1.Printable(lastLine))
+	}
+	return r, cmp.Or(s.replies.Err(), stopped)
 }
 
 // close lets the host clean up, and waits for ssh. It may be called again.
