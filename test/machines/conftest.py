@@ -38,6 +38,8 @@ def sh():
 
 
 def boot(sh: Shell, name: str) -> None:
+    if name in sh.running:  # its systemd has exited
+        sh.running.pop(name).communicate()
     sh.start(name, f"boot.sh {name} {MACHINES[name]}")
     sh.wait_for(f"ssh-keyscan -t ed25519 {name} | grep ssh-ed25519")
 
