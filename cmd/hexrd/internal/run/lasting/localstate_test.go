@@ -2,6 +2,7 @@ package lasting
 
 import (
 	"errors"
+	"os"
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -18,7 +19,7 @@ func TestTheTableKnowsTheFilesForContainers(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err = Front{Dir: dir, Vars: vars}.WriteFragment(Service{Omitted: []string{"A"}})
-	if err := errors.Join(err, (&front{state: s, dir: dir, vars: vars}).writeFiles()); err != nil {
+	if err := errors.Join(err, os.Mkdir(dir.Public(), 0o700), (&front{state: s, dir: dir, vars: vars}).writeFiles()); err != nil {
 		t.Fatal(err)
 	}
 	if files := localstate.Unknown(root); len(files) > 0 {
