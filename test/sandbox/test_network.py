@@ -44,3 +44,7 @@ def test_sockets_are_absent(sh: User) -> None:
                 Path(address).chmod(0o666)
             sh.write("dial.py", f"import socket; socket.socket(socket.AF_UNIX).connect({address!r})")
             sh.only_outside("python dial.py", "No such file" if is_file else "refused")
+
+
+def test_a_client_without_a_proxy_gets_a_tunnel(sh: User) -> None:
+    assert "welcome" in sh(f"{RUN} --reach docs.test -- curl -sS --noproxy '*' https://docs.test/public")
