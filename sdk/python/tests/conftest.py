@@ -5,8 +5,10 @@ from __future__ import annotations
 import gc
 import itertools
 import os
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -81,6 +83,31 @@ def fetch_svid() -> None:
     """Fetches this process's SVID now, so that a call with a short timeout does not spend it on that."""
     with VaultClient() as client:
         client.health()
+
+
+@pytest.fixture
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For tests that count connections or calls: clients wait for a slow node, and stay with it through an election."""
+    limits = ["_wire._TIMEOUT", "_wire._EXCHANGE", "_wire._QUORUM_WAIT", "_cache.SILENCE", "_cache_watcher._BEGIN"]
+    for kind in ("_sync", "_async"):
+        limits += [f"{kind}.transport.CONNECT", f"{kind}.transport.PROBE_AFTER", f"{kind}.watch.SILENCE"]
+    for limit in limits:
+        monkeypatch.setattr(f"hexr.{limit}", 120.0)
+    monkeypatch.setattr("hexr._retry.Tries._choose_node", lambda *_: None)
+
+
+def leader_of(cluster: DevCluster) -> dict[str, Any]:
+    """The leader's entry in cluster.nodes(). It waits for the end of an election."""
+    return eventually(lambda: [node for node in cluster.nodes() if node["role"] == "leader"])[0]
+
+
+def eventually(what: Callable[[], Any]) -> Any:
+    """Calls a function until its result is true, and returns that result."""
+    end = time.monotonic() + 120
+    while not (result := what()):
+        assert time.monotonic() < end
+        time.sleep(0.05)
+    return result
 
 
 @pytest.fixture

@@ -24,10 +24,8 @@ from hexr.testing import DevCluster
 
 
 @pytest.fixture
-def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+def calls(patient: None, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The calls that are made, by clients that wait for their watch however long the machine needs."""
-    monkeypatch.setattr("hexr._cache_watcher._BEGIN", 60.0)
-    monkeypatch.setattr("hexr._cache.SILENCE", 60.0)
     seen: list[str] = []
     sync, asynchronous = Transport.call, AsyncTransport.call
 
@@ -51,8 +49,8 @@ def test_off_by_default(vault: VaultClient, calls: list[str]) -> None:
     assert calls == ["PUT", "GET", "GET"]
 
 
-def test_one_fetch_for_many(become: Callable[..., str], agent: str, calls: list[str]) -> None:
-    become(agent)
+@pytest.mark.usefixtures("hexr_vault")  # one node, because an election may end the watch
+def test_one_fetch_for_many(calls: list[str]) -> None:
     with VaultClient(cache_ttl=600) as vault:
         vault.put("K", "v")
         barrier = threading.Barrier(8)
@@ -105,8 +103,8 @@ def test_waiting_for_another_fetch_counts_for_the_timeout(
         released.set()
 
 
-def test_one_fetch_for_many_tasks(become: Callable[..., str], agent: str, calls: list[str]) -> None:
-    become(agent)
+@pytest.mark.usefixtures("hexr_vault")
+def test_one_fetch_for_many_tasks(calls: list[str]) -> None:
 
     async def main() -> list[str]:
         async with AsyncVaultClient(cache_ttl=600) as vault:
@@ -214,15 +212,15 @@ def test_a_block_ends_what_is_kept(cluster: DevCluster, become: Callable[..., st
 def test_close_ends_the_thread(become: Callable[..., str], agent: str) -> None:
     become(agent)
 
-    def threads() -> int:
-        return sum(thread.name == "hexr-cache" for thread in threading.enumerate())
+    def threads() -> set[threading.Thread]:
+        return {thread for thread in threading.enumerate() if thread.name == "hexr-cache"}
 
     before = threads()
     with VaultClient(cache_ttl=600) as vault:
         vault.put("K", "v")
         assert vault.get("K") == "v"
-        assert threads() == before + 1
-    assert threads() == before
+        assert len(threads() - before) == 1
+    assert not threads() - before
     assert vault.get("K") == "v"  # and a later read begins anew
     vault.close()
 

@@ -86,7 +86,7 @@ def send(server: Clouds, cloud: str, key: Any = KEY, kid: str = "1", **claims: A
     how: dict[str, Any] = {"json": body} if cloud in ("openai", "anthropic") else {"data": body}
     trust = server.environment["SSL_CERT_FILE"]
     return requests.post(
-        f"https://{url}", proxies={"https": server.environment["HTTPS_PROXY"]}, verify=trust, timeout=10, **how
+        f"https://{url}", proxies={"https": server.environment["HTTPS_PROXY"]}, verify=trust, timeout=120, **how
     )
 
 

@@ -17,6 +17,7 @@ from .test_server_identity import health
 from .tlsserver import HEALTHY
 
 
+@pytest.mark.usefixtures("patient")
 @pytest.mark.parametrize("kind", ["sync", "async"])
 @pytest.mark.parametrize(
     ("response", "reused"),
@@ -60,6 +61,7 @@ def test_a_bad_response(
     assert "a-value" not in f"{failed.value} {failed.value.__context__}"
 
 
+@pytest.mark.usefixtures("patient")
 def test_a_connection_that_closed_while_idle_is_not_reused(vault: VaultClient) -> None:
     vault.put("K", "v")
     (connection,) = vault._transport._idle

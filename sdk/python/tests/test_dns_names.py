@@ -17,8 +17,7 @@ import pytest
 from hexr import AsyncVaultClient, UnavailableError, VaultClient
 from hexr.testing import DevCluster
 
-from .conftest import fetch_svid
-from .test_rotation import eventually
+from .conftest import eventually, fetch_svid
 
 
 @pytest.fixture

@@ -29,7 +29,7 @@ from hexr._wire import CONNECTIONS, try_deadline
 from hexr.testing import DevCluster
 
 from . import tlsserver
-from .conftest import fetch_svid
+from .conftest import fetch_svid, leader_of
 
 ROUNDS = 3
 
@@ -76,9 +76,9 @@ def test_readers_see_no_error_while_nodes_die(shaky: DevCluster, monkeypatch: py
     for thread in threads:
         thread.start()
     try:
-        for node in ["leader"] * ROUNDS:
+        for _ in range(ROUNDS):
             before = reads
-            victim = shaky.kill(node)
+            victim = shaky.kill(leader_of(shaky)["id"])
             while reads < before + 20 and not errors:  # they go on with a node down
                 done.wait(0.01)
             shaky.start_node(victim)
@@ -129,7 +129,7 @@ def halted(cluster: DevCluster, address: str) -> Iterator[None]:
 def test_a_hanging_node_is_left(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in shaky.identity("acme/hanging").items():
         monkeypatch.setenv(name, value)
-    [leader] = [node["address"] for node in shaky.nodes() if node["role"] == "leader"]
+    leader = leader_of(shaky)["address"]
     others = [node["address"] for node in shaky.nodes() if node["address"] != leader]
     nodes = ",".join([leader, *others])
     with VaultClient(nodes, timeout=60) as vault, ThreadPoolExecutor(8) as threads:

@@ -27,14 +27,27 @@ from hexr._spiffe import Declared, is_node
 from hexr._wire import BaseTransport
 from hexr.testing import DevCluster
 
+from .conftest import eventually
 from .workload import serve
 
 
 @pytest.fixture(autouse=True)
 def no_sources(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_identity, "_sources", {})
+
+
+@pytest.fixture
+def short_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For tests that never get an SVID."""
     monkeypatch.setattr(_identity, "TIMEOUT", 2.0)
     monkeypatch.setattr(_identity, "FIRST_TIMEOUT", 2.0)
+
+
+@pytest.fixture
+def whole_fetches(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The last fetch of a wait has little time, so on a busy machine its error would be that the Workload API is silent."""
+    fetch = _identity.Source._fetch
+    monkeypatch.setattr(_identity.Source, "_fetch", lambda source, _: fetch(source, 120.0))
 
 
 def addresses(cluster: DevCluster) -> str:
@@ -46,6 +59,7 @@ def test_no_socket_is_said_at_once() -> None:
         VaultClient("https://127.0.0.1:9").get("K")
 
 
+@pytest.mark.usefixtures("short_wait")
 @pytest.mark.parametrize(
     ("socket", "said"), [("unix:///nowhere/api.sock", "no SPIFFE Workload API"), ("none", "no SPIFFE Workload API")]
 )
@@ -57,12 +71,14 @@ def test_missing_socket_is_said_within_seconds(monkeypatch: pytest.MonkeyPatch, 
     assert time.monotonic() - began < 3 * _identity.TIMEOUT
 
 
+@pytest.mark.usefixtures("short_wait")
 def test_a_tcp_address_is_not_taken_for_a_missing_socket(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", "tcp://127.0.0.1:8081")
     with pytest.raises(IdentityError, match="only over a Unix socket"):
         VaultClient("https://127.0.0.1:9").get("K")
 
 
+@pytest.mark.usefixtures("short_wait", "whole_fetches")
 def test_not_registered(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with serve(cluster, []) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
@@ -87,6 +103,7 @@ def test_asking_who_we_are_replaces_a_dead_svid(vault: VaultClient, reason: str,
     assert _identity.source().ready() == kept
 
 
+@pytest.mark.usefixtures("short_wait")
 def test_silent_workload_api(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with serve(cluster, [], silent=True) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
@@ -198,6 +215,7 @@ def test_environment_is_checked_never_trusted(
 POD = "spiffe://hexr.cloud/ns/{tenant}/sa/{agent}"
 
 
+@pytest.mark.usefixtures("patient")
 def test_a_client_stays_with_the_address_that_answers(become: Callable[..., str], agent: str) -> None:
     """Behind a load balancer the members' own addresses are silent. Watches, and the question who a pod is, must not try them."""
     become(agent)
@@ -241,8 +259,15 @@ def test_an_agent_is_what_a_node_takes_it_for(
     assert unknown.value.reason == "UNKNOWN_IDENTITY"
     with pytest.raises(IdentityError, match="hexrd identity add"):
         VaultClient().get("WHO")
+
+    def knows_the_rule(node: str) -> bool:
+        with VaultClient(node) as vault, contextlib.suppress(IdentityError):
+            return not vault.exists("WHO")
+        return False
+
     operator("add", POD)
     try:
+        eventually(lambda: all(knows_the_rule(node["address"]) for node in cluster.nodes()))
         assert scope(tenant, name) == f"spiffe://hexr.cloud/agent/{agent}/*"
         with pytest.raises(IdentityError, match="not the agent that it declares") as wrong:
             scope(tenant, "another")
@@ -256,10 +281,13 @@ def test_an_agent_is_what_a_node_takes_it_for(
         assert asyncio.run(get()) == "me"
     finally:
         operator("remove", POD)
+
+    def read() -> None:
+        with contextlib.suppress(AccessDeniedError):  # the node has yet to hear of the removal, and the log has not
+            VaultClient().get("WHO")
+
     with pytest.raises(IdentityError, match="hexrd identity add"):
-        for _ in range(100):
-            with contextlib.suppress(AccessDeniedError):  # the node has yet to hear of the removal, and the log has not
-                VaultClient().get("WHO")
+        eventually(read)
 
 
 @pytest.fixture(scope="module")
@@ -283,6 +311,7 @@ def test_nodes_of_another_trust_domain(cluster: DevCluster, partner: DevCluster,
             VaultClient(addresses(partner)).health()
 
 
+@pytest.mark.usefixtures("short_wait", "whole_fetches")
 def test_a_trust_domain_without_a_bundle(partner: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HEXR_TRUST_DOMAIN", "hexr.cloud")
     with serve(partner, ["acme/bot"]) as address:
@@ -303,6 +332,7 @@ def test_renewal_under_live_connections(become: Callable[..., str], agent: str) 
             seen.add(svid.expires)
 
 
+@pytest.mark.usefixtures("patient")
 def test_an_unchanged_svid_keeps_its_connections(
     become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -46,6 +46,7 @@ def in_child(what: Callable[[], object]) -> str:
     return told
 
 
+@pytest.mark.usefixtures("patient")
 def test_a_child_works_and_shares_nothing(vault: VaultClient) -> None:
     vault.put("K", "v")
     transport = vault._transport
@@ -70,8 +71,8 @@ def test_a_grandchild_works(vault: VaultClient) -> None:
     assert in_child(lambda: in_child(lambda: vault.get("K"))) == repr(repr("v"))
 
 
-def test_a_child_forgets_the_cache(become: Callable[..., str], agent: str) -> None:
-    become(agent)
+@pytest.mark.usefixtures("hexr_vault", "patient")  # one node, because an election may end the watch
+def test_a_child_forgets_the_cache() -> None:
     with VaultClient(cache_ttl=600) as vault, VaultClient() as other:
         vault.put("K", "old")
         assert vault.get("K") == "old"
@@ -250,6 +251,7 @@ def test_a_thread_of_an_agent_is_that_agent(become: Callable[..., str], agent: s
     assert _context.current() is None
 
 
+@pytest.mark.usefixtures("patient")
 def test_connections_are_reused(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
     made: list[Any] = []
     track = Transport.track

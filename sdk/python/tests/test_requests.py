@@ -13,7 +13,7 @@ from hexr import AsyncVaultClient, InvalidRequestError, NotFoundError, VaultClie
 from hexr import vault as functions
 from hexr.testing import DevCluster
 
-from .test_rotation import eventually
+from .conftest import eventually
 
 PROVISIONER = "/hexr/provisioner/acme/ann"
 

@@ -25,6 +25,8 @@ from hexr import vault as functions
 from hexr._rotation import Plan
 from hexr.vault import Rotated, generators
 
+from .conftest import eventually
+
 SENTINEL = "rotation-sentinel-3391"
 
 
@@ -141,11 +143,11 @@ def test_no_frame_of_ours_holds_the_value(vault: VaultClient, asynchronous: bool
         assert not any(SENTINEL in repr(value) for frame in ours for value in frame.f_locals.values())
 
 
-LEASE = 4.0  # seconds in which any machine gets to renewing it
+LEASE = 4.0  # seconds in which any machine renews it; an election may take longer, so these tests use one node
 
 
-def test_one_rotator_at_a_time_for_as_long_as_it_takes(vault: VaultClient) -> None:
-    vault.put("K", "old")
+def test_one_rotator_at_a_time_for_as_long_as_it_takes(hexr_vault: VaultClient) -> None:
+    hexr_vault.put("K", "old")
 
     def verify(_: Secret) -> None:
         end = time.monotonic() + LEASE + 1  # it is kept
@@ -154,12 +156,12 @@ def test_one_rotator_at_a_time_for_as_long_as_it_takes(vault: VaultClient) -> No
                 with pytest.raises(RotatingError):
                     other.rotate("K", lambda: "other")
 
-    assert vault.rotate("K", lambda: "new", verify, lease=LEASE).version == 2
-    assert vault.get("K") == "new"
+    assert hexr_vault.rotate("K", lambda: "new", verify, lease=LEASE).version == 2
+    assert hexr_vault.get("K") == "new"
 
 
-def test_asynchronous(become: Callable[..., str], agent: str) -> None:
-    become(agent)
+@pytest.mark.usefixtures("hexr_vault")
+def test_asynchronous() -> None:
 
     async def main() -> None:
         async with AsyncVaultClient() as vault:
@@ -248,20 +250,14 @@ def test_a_put_in_between_stays(vault: VaultClient) -> None:
     assert vault.get("K") == "put"
 
 
-def eventually(what: Callable[[], Any]) -> None:
-    end = time.monotonic() + 120
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.01)
-
-
 def finish(vault: VaultClient) -> Rotated:
-    end = time.monotonic() + 120
-    while True:
+    def rotate() -> Rotated | None:
         try:
             return vault.rotate("K", lambda: "last", grace="1h")
         except RotatingError:  # a lease of the dead
-            assert time.monotonic() < end
+            return None
+
+    return eventually(rotate)
 
 
 def test_a_blocking_rotation_awaits_its_test_inside_an_event_loop(vault: VaultClient) -> None:

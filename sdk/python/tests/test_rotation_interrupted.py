@@ -30,8 +30,9 @@ from hexr._rotation import Plan
 from hexr.testing import DevCluster
 from hexr.vault import Rotated
 
+from .conftest import eventually, leader_of
 from .test_processes import in_child
-from .test_rotation import SENTINEL, eventually, finish
+from .test_rotation import SENTINEL, finish
 
 
 def test_what_a_dead_rotator_left_is_finished(vault: VaultClient) -> None:
@@ -224,7 +225,7 @@ def test_rotators_and_nodes_are_killed(monkeypatch: pytest.MonkeyPatch) -> None:
             reader.start()
             try:
                 for number in range(8):
-                    victim = shaky.kill("leader") if number % 4 == 1 else ""
+                    victim = shaky.kill(leader_of(shaky)["id"]) if number % 4 == 1 else ""
                     rotate_and_die(chance.randrange(1, 9), chance.random() * 0.02)
                     if victim:
                         shaky.start_node(victim)

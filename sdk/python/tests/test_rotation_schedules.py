@@ -18,8 +18,9 @@ from hexr import (
 from hexr import vault as functions
 from hexr.vault import Rotated, Rotator, generators
 
+from .conftest import eventually
 from .test_processes import in_child
-from .test_rotation import SENTINEL, eventually
+from .test_rotation import SENTINEL
 
 
 def test_schedules(vault: VaultClient) -> None:

@@ -27,6 +27,7 @@ def health(port: int, kind: str, timeout: float | None = None) -> object:
     return asyncio.run(ask())
 
 
+@pytest.mark.usefixtures("patient")
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_a_node_is_answered(cluster: DevCluster, become: Callable[..., str], agent: str, kind: str) -> None:
     become(agent)
@@ -51,14 +52,13 @@ def test_others_of_the_trust_domain(
 
 
 @pytest.mark.parametrize("kind", ["sync", "async"])
-def test_a_node_of_another_authority(become: Callable[..., str], agent: str, kind: str) -> None:
+def test_a_node_of_another_authority(hexr_cluster: DevCluster, become: Callable[..., str], agent: str, kind: str) -> None:
     become(agent)
-    with DevCluster(nodes=1) as other:
-        tls = tlsserver.context(other, "/hexr/node/n1")  # of a trust domain of the same name
-        with tlsserver.serve(tls, tlsserver.HEALTHY) as server:
-            with pytest.raises(IdentityError, match="not a hexrd node"):
-                health(server.port, kind)
-            assert server.seen.wait(30)
+    tls = tlsserver.context(hexr_cluster, "/hexr/node/n1")  # of a trust domain of the same name
+    with tlsserver.serve(tls, tlsserver.HEALTHY) as server:
+        with pytest.raises(IdentityError, match="not a hexrd node"):
+            health(server.port, kind)
+        assert server.seen.wait(30)
     assert server.received == b""
 
 

@@ -18,6 +18,7 @@ from hexr._wire import BaseTransport
 from hexr.errors import HexrError, UnavailableError
 from hexr.testing import DevCluster
 
+from .conftest import leader_of
 from .test_processes import in_child
 
 
@@ -62,14 +63,15 @@ def test_bookmarks_and_cursors(vault: VaultClient) -> None:
     assert list(watch) == []
 
 
-def test_one_lost_connection_costs_one_more(vault: VaultClient) -> None:
+@pytest.mark.usefixtures("patient")
+def test_one_lost_connection_costs_one_more(hexr_vault: VaultClient) -> None:
     """Each time that a watch connects, the audit gets a row."""
-    with vault.watch() as watch:
+    with hexr_vault.watch() as watch:
         inner: Any = watch
         inner._connection.socket.raw.shutdown(socket.SHUT_RDWR)
         streams: list[object] = []
         for version in (1, 2, 3):
-            vault.put("K", "v")
+            hexr_vault.put("K", "v")
             assert next(watch).version == version
             streams.append(inner._connection)
         assert streams[0] is streams[2]
@@ -180,7 +182,7 @@ def test_no_gap_and_no_duplicate_while_nodes_die(shaky: DevCluster, monkeypatch:
         assert event.wait(120)
     with VaultClient() as vault:
         for _ in range(2):
-            victim = shaky.kill("leader")
+            victim = shaky.kill(leader_of(shaky)["id"])
             for _ in range(10):
                 vault.put("K", "v")
             shaky.start_node(victim)
@@ -196,7 +198,7 @@ def test_a_node_that_hangs_is_left(shaky: DevCluster, monkeypatch: pytest.Monkey
     for name, value in shaky.identity("acme/hung").items():
         monkeypatch.setenv(name, value)
     with VaultClient() as vault, vault.watch() as watch:
-        victim = shaky.kill("leader", signal="STOP")
+        victim = shaky.kill(leader_of(shaky)["id"], signal="STOP")
         try:
             vault.put("K", "v")
             assert next(watch).version == 1
