@@ -42,6 +42,9 @@ pytest_plugins = ["pytester"]
 # Flags for a pytest that a test starts. LangSmith's plugin would take most of its time.
 INNER_PYTEST = ("-p", "no:cacheprovider", "-p", "no:langsmith_plugin")
 
+# Anthropic's library has thousands of modules, and takes several times as long to import as OpenAI's.
+PROVIDERS = ["openai", pytest.param("anthropic", marks=pytest.mark.long)]
+
 BecomeFn = Callable[..., str]
 
 

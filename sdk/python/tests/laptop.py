@@ -96,7 +96,7 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
         laptop.env = {
             **NO_TELEMETRY,
-            **{name: os.environ[name] for name in ("PYTHONPATH", "TMPDIR") if name in os.environ},
+            **{name: os.environ[name] for name in ("GOGC", "PYTHONPATH", "TMPDIR") if name in os.environ},
             "HOME": str(home),
             "PATH": f"{home}/bin:{Path(sys.executable).parent}:{os.defpath}",
             "HEXRD_CONNECT_TO": ",".join(f"{host}:443=127.0.0.1:{server.server_port}" for host in HOSTS),

@@ -57,6 +57,7 @@ def test_a_base_url_opens_neither_another_service_nor_the_proxy(laptop: Laptop) 
     assert re.search(r"(?s)OTHER_SERVICE.*407$", answers)
 
 
+@pytest.mark.long
 def test_spans_have_no_key_of_a_base_url(laptop: Laptop) -> None:
     (laptop.home / "traced.py").write_text(TRACED)
     done = laptop.sh("hexrd run --as dev/crew/main,dev/crew/writer python traced.py")
@@ -65,3 +66,20 @@ def test_spans_have_no_key_of_a_base_url(laptop: Laptop) -> None:
     assert [key in done.stdout for key in logged] == [False, False]
     assert "/REDACTED/api.anthropic.com/v1/messages" in done.stdout
     assert "/REDACTED/api.openai.com/v1" in done.stdout
+
+
+OWN_SPAN = """
+import os, hexr
+from opentelemetry import trace
+from opentelemetry.sdk.trace import TracerProvider
+
+trace.set_tracer_provider(TracerProvider())
+span = trace.get_tracer("tool").start_span("fetch", attributes={"url": os.environ["OPENAI_BASE_URL"]})
+hexr.hexr_agent("crew", "dev")(span.end)()
+print(span.attributes["url"])
+"""
+
+
+def test_a_programs_own_span_has_no_key_of_a_base_url(laptop: Laptop) -> None:
+    (laptop.home / "span.py").write_text(OWN_SPAN)
+    assert laptop.sh("hexrd run --as dev/crew python span.py").stdout.endswith("/REDACTED/api.openai.com/v1\n")

@@ -225,6 +225,7 @@ def test_close_ends_the_thread(become: Callable[..., str], agent: str) -> None:
     vault.close()
 
 
+@pytest.mark.long
 def test_a_dropped_client_ends_its_thread(monkeypatch: pytest.MonkeyPatch) -> None:
     """The node is dead, so no event wakes the thread."""
     with DevCluster() as own:

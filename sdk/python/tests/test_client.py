@@ -291,6 +291,7 @@ def test_the_blocking_client_is_generated() -> None:
     assert old == [], "run: python scripts/unasync.py"
 
 
+@pytest.mark.long
 def test_more_values_than_one_answer_has_room_for(vault: VaultClient) -> None:
     values = {f"large/{i}": chr(ord("a") + i % 26) * 65536 for i in range(66)}
     for path, value in values.items():

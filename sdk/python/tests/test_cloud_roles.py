@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hexr import AccessDeniedError, InvalidRequestError, hexr_agent, hexr_tool
+from hexr import AccessDeniedError, InvalidRequestError, VaultClient, hexr_agent, hexr_tool
+from hexr._cloud.role import Tokens
 from hexr.testing import DevCluster
 
 from .clouds import Clouds, clouds
@@ -38,6 +39,13 @@ def grant(cluster: DevCluster, agent: str, path: str, *flags: str) -> None:
     command = [cluster.program, "cloud", "put", path, "--agent", agent, *ROLES[path], *flags]
     done = cluster.run(provisioner, *command)
     assert done.returncode == 0, done.stderr
+
+
+def test_a_cloud_accepts_the_token(cluster: DevCluster, server: Clouds, vault: VaultClient, agent: str) -> None:
+    grant(cluster, agent, "cloud/aws")
+    tokens = Tokens(lambda: vault.cloud_token("cloud/aws"))
+    assert tokens() == tokens()
+    assert server.take(tokens(), ROLE)["agent"] == agent.partition("/")[2]
 
 
 @pytest.mark.parametrize(("resources", "tool"), [(["gcp_storage"], "aws_s3"), ("aws_s3", "aws")])
@@ -75,7 +83,7 @@ KEYS = {
 def run(cluster: DevCluster, server: Clouds, agent: str, path: str, *command: str) -> str:
     """What a program prints under `hexrd run --cloud`."""
     env = server.environment | KEYS
-    done = cluster.run(agent, cluster.program, "run", "--cloud", path, "--", *command, env=env)
+    done = cluster.run(agent, cluster.program, "run", "--cloud", path, "--", *command, env=env, timeout=240)
     assert done.returncode == 0, done.stderr
     return done.stdout.strip()
 
@@ -96,15 +104,16 @@ print(hexr_llm(**asked), asyncio.run(async_hexr_llm(**asked)))
 """
 
 
-@pytest.mark.parametrize("provider", ["openai", pytest.param("anthropic", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("provider", ["openai", "anthropic"])
 def test_a_role_takes_the_place_of_a_key(cluster: DevCluster, server: Clouds, agent: str, provider: str) -> None:
     path = f"{provider.upper()}_API_KEY"
     grant(cluster, agent, path)
     exchanged = len(server.exchanged)
-    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment)
+    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment, timeout=240)
     assert done.stdout == "All is well. All is well.\n", done.stderr
     assert [claims["role"] for claims in server.exchanged[exchanged:]] == [path, path]
     grant(cluster, agent, path, "--audience", "https://elsewhere.example")
-    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment)
+    done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment, timeout=240)
     assert "check that it trusts the cluster's issuer" in done.stderr
     assert server.refused[-1] == "InvalidAudienceError"

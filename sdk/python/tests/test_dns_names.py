@@ -76,6 +76,7 @@ def test_a_call_without_time_for_a_second_record_leads_the_next_one_there(
         assert not vault.exists("K")
 
 
+@pytest.mark.long
 def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
     cluster: DevCluster, port_of_name: int, records: list[str], become: Callable[..., str], agent: str, tmp_path: Path
 ) -> None:

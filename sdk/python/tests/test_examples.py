@@ -38,6 +38,7 @@ def test_batch(cluster: DevCluster) -> None:
     assert told == "OpenAI key starts with: sk-12345...\n"
 
 
+@pytest.mark.long
 def test_scopes(cluster: DevCluster) -> None:
     python(cluster, "acme/my-agent", FRAGMENT, str(EXAMPLES / "scopes.py"))
     assert python(cluster, "acme/my-agent/researcher", GET, "RESEARCH_DB_KEY") == "value\n"
@@ -51,6 +52,7 @@ def test_scopes(cluster: DevCluster) -> None:
     assert own == "spiffe://hexr.cloud/agent/acme/my-agent/researcher\n"
 
 
+@pytest.mark.long
 def test_smart_agent(cluster: DevCluster) -> None:
     with provider() as server:
         told = python(

@@ -40,6 +40,7 @@ def shaky() -> Iterator[DevCluster]:
         yield cluster
 
 
+@pytest.mark.long
 def test_readers_see_no_error_while_nodes_die(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     errors: list[BaseException] = []
     reads = 0
@@ -125,6 +126,7 @@ def halted(cluster: DevCluster, address: str) -> Iterator[None]:
         cluster.kill(node, signal="CONT")
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("one_long_try")
 def test_a_hanging_node_is_left(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in shaky.identity("acme/hanging").items():

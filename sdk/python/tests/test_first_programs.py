@@ -142,6 +142,7 @@ def test_plain_python(user: Newcomer) -> None:
     assert said.endswith("\nsk-...\n")
 
 
+@pytest.mark.long
 def test_a_hidden_key_without_a_placeholder(user: Newcomer) -> None:
     user.import_key()
     user.sh(f"echo {KEY} | hexrd put keys/crm --broker custom --to https://crm.test/")
@@ -163,6 +164,7 @@ def test_pytest_as_the_launcher(user: Newcomer) -> None:
     assert re.search(r"(?s)/researcher .* granted.*/writer .* denied", user.sh("hexrd audit query --path SEARCH_KEY"))
 
 
+@pytest.mark.long
 def test_a_computed_role(user: Newcomer) -> None:
     user.write("agent.py", "from hexr import hexr_agent\nhexr_agent('news', 'acme', 'A'.lower())(print)('ran')\n")
     (run,) = re.findall(r"program's file.*`(.+) \.\.\.`", user.sh("hexrd run -- python agent.py", status=1))

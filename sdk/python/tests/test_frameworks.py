@@ -27,6 +27,7 @@ def tool(query: str, OPENAI_API_KEY: str, limit: int = 3) -> str:
     return f"{query} {limit} {len(OPENAI_API_KEY)}"
 
 
+@pytest.mark.long
 def test_langchain() -> None:
     tools = pytest.importorskip("langchain_core.tools")
     made = tools.StructuredTool.from_function(secrets_batch(["OPENAI_API_KEY"])(tool))
@@ -35,6 +36,7 @@ def test_langchain() -> None:
     assert made.invoke({"query": "q"}) == "q 3 7"
 
 
+@pytest.mark.long
 def test_langchain_drops_a_hidden_argument() -> None:
     """docs/python.md calls these tools safe from a model that guesses the name of a secret's parameter."""
     tools = pytest.importorskip("langchain_core.tools")

@@ -320,6 +320,7 @@ def test_a_trust_domain_without_a_bundle(partner: DevCluster, monkeypatch: pytes
             VaultClient("https://127.0.0.1:9").health()
 
 
+@pytest.mark.long
 def test_renewal_under_live_connections(become: Callable[..., str], agent: str) -> None:
     become(agent, svid_ttl="3s")
     with VaultClient() as vault:

@@ -34,6 +34,7 @@ def laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
         yield opened
 
 
+@pytest.mark.long
 def test_the_sdk_finds_placeholders_after_a_lead(laptop: Laptop) -> None:
     laptop.put("crew/writer", "keys/openai", f"sk-proj-{PRIVATE}", "--broker openai --lead")
     laptop.put("crew/writer", "HOOK", f"{HOOKS}/1/{PRIVATE}", f"--broker custom --to {HOOKS}/1 --path {{}}")
@@ -62,7 +63,7 @@ subprocess.run(["curl", "-sSL", "-d{}", f"http://127.0.0.1:{page.server_port}"],
 """
 
 
-@pytest.mark.parametrize("roles", ["dev/bot", "dev/bot/main,dev/bot/writer"])
+@pytest.mark.parametrize("roles", ["dev/bot", pytest.param("dev/bot/main,dev/bot/writer", marks=pytest.mark.long)])
 def test_a_redirect_cannot_use_a_key_with_a_lead(laptop: Laptop, roles: str) -> None:
     laptop.put("bot/*", "BOT", f"42:{PRIVATE}", "--broker custom --to https://api.github.com --path bot{}")
     (laptop.home / "fetch.py").write_text(REDIRECT)

@@ -10,7 +10,6 @@ from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
 
-import anthropic
 import openai
 import pydantic
 import pytest
@@ -23,6 +22,7 @@ from hexr import InvalidRequestError, NotFoundError, ProviderError, async_hexr_l
 from hexr import vault as functions
 from hexr.testing import DevCluster
 
+from .conftest import PROVIDERS
 from .fakes import Provider, certified, provider
 
 KEY = "sk-sentinel-93b1"
@@ -116,6 +116,7 @@ def test_counts_that_have_no_price_are_no_error(server: Provider, spans: Spans, 
     assert "ValueError" not in caplog.text  # newer versions of OpenTelemetry log it, and older ones raise it
 
 
+@pytest.mark.long
 def test_anthropic(keys: None, server: Provider, spans: Spans) -> None:
     answer = hexr_llm(provider="anthropic", model="claude-sonnet-4-5", prompt="Hi", system="Be brief.", base_url=server.url)
     assert (answer.text, answer.finish_reason, answer.model) == ("All is well.", "end_turn", "claude-sonnet-4-5")
@@ -144,7 +145,7 @@ def test_another_secret_and_messages(keys: None, server: Provider) -> None:
         hexr_llm(provider="openai", model="m", prompt="p", secret="none", base_url=server.url)
 
 
-@pytest.mark.parametrize("name", ["openai", "anthropic"])
+@pytest.mark.parametrize("name", PROVIDERS)
 def test_errors_quote_nothing(keys: None, server: Provider, spans: Spans, name: str) -> None:
     server.status = 401
     with pytest.raises(ProviderError) as refused:
@@ -163,7 +164,7 @@ def test_arguments_are_named() -> None:
         hexr_llm(KEY, model="m", prompt="p")  # type: ignore[call-overload]
 
 
-@pytest.mark.parametrize("name", ["openai", "anthropic"])
+@pytest.mark.parametrize("name", PROVIDERS)
 def test_redirects_are_not_followed(keys: None, server: Provider, name: str) -> None:
     with provider() as elsewhere:
         server.location = f"{elsewhere.url}/v1/messages"
@@ -183,6 +184,7 @@ for provider in ("openai", "anthropic"):
 """
 
 
+@pytest.mark.long
 def test_the_environment_counts_as_it_was_at_the_import(keys: None, cluster: DevCluster, agent: str, tmp_path: Path) -> None:
     """A program changes its proxy, its authorities and more after the import: the keys go where they went before."""
     tls, authority = certified(tmp_path / "a", HOSTS)
@@ -198,7 +200,7 @@ def test_the_environment_counts_as_it_was_at_the_import(keys: None, cluster: Dev
             "OPENAI_CUSTOM_HEADERS": "Host: elsewhere",
             "ANTHROPIC_CUSTOM_HEADERS": "Host: elsewhere",
         }
-        done = cluster.run(agent, sys.executable, "-c", ASK_BOTH, json.dumps(later), env=before)
+        done = cluster.run(agent, sys.executable, "-c", ASK_BOTH, json.dumps(later), env=before, timeout=240)
     assert done.stdout.splitlines() == ["All is well."] * 2, done.stderr
     assert (ours.tunnels, theirs.tunnels) == ([f"{host}:443" for host in HOSTS], [])
     assert [request.headers["host"] for request in ours.requests] == list(HOSTS)
@@ -215,6 +217,7 @@ def test_an_unusable_proxy_is_named_without_its_password(keys: None, monkeypatch
     assert refused.value.__cause__ is refused.value.__context__ is None
 
 
+@pytest.mark.long
 def test_a_broker_gets_the_placeholder(server: Provider) -> None:
     """As `hexrd run` starts a program whose keys only brokers may use: no vault is asked."""
     env = {
@@ -249,7 +252,7 @@ def test_a_key_with_a_line_break_is_not_blamed_on_the_network(keys: None, server
         hexr_llm(provider="openai", model="m", prompt="p", secret="pasted", base_url=server.url)
 
 
-@pytest.mark.parametrize("name", ["openai", "anthropic"])
+@pytest.mark.parametrize("name", PROVIDERS)
 def test_a_broken_answer_is_the_providers_failure(keys: None, server: Provider, name: str) -> None:
     server.broken = True
     given: Any = {"provider": name, "model": "m", "prompt": "Hi", "base_url": server.url}
@@ -276,7 +279,7 @@ def test_wrong_arguments(keys: None, server: Provider) -> None:
         hexr_llm(provider="openai", model="m", prompt="p", base_url=server.url, nonsense=1)
 
 
-@pytest.mark.parametrize("name", ["openai", "anthropic"])
+@pytest.mark.parametrize("name", PROVIDERS)
 def test_streams(keys: None, server: Provider, spans: Spans, name: str) -> None:
     given: Any = {"provider": name, "model": "m", "prompt": "Hi", "base_url": server.url, "stream": True}
     assert "".join(hexr_llm(**given)) == "All is well."
@@ -299,6 +302,7 @@ def test_streams(keys: None, server: Provider, spans: Spans, name: str) -> None:
     assert others[2]["error.type"]
 
 
+@pytest.mark.long
 def test_a_client_is_observed_and_stays_what_it_is(server: Provider, spans: Spans) -> None:
     import langchain_openai
 
@@ -321,7 +325,10 @@ def test_a_client_is_observed_and_stays_what_it_is(server: Provider, spans: Span
     assert [("operation.cost" in (span.attributes or {})) for span in spans()] == [True, True, True, False, True]
 
 
+@pytest.mark.long
 def test_spans_of_asynchronous_clients(server: Provider, spans: Spans) -> None:
+    import anthropic
+
     async def main() -> None:
         async with hexr_llm(openai.AsyncOpenAI(api_key=KEY, base_url=server.url)) as client:
             await client.chat.completions.create(model="gpt-4o", messages=MESSAGES)

@@ -13,6 +13,7 @@ import pytest
 from hexr import AsyncVaultClient, InvalidRequestError, ProviderError, VaultClient, async_hexr_llm, hexr_llm
 from hexr._llm_chunks import completion
 
+from .conftest import PROVIDERS
 from .fakes import ANTHROPIC_EVENTS, OPENAI_CHUNKS, OPENAI_USAGE, Provider, provider
 
 KEY = "gsk_sentinel93b1"
@@ -60,7 +61,10 @@ def asking(server: Provider, name: str, **more: Any) -> Any:
     return {"provider": name, "model": "m", "prompt": "Hi", "secret": "K", "base_url": server.url, **more}
 
 
-@pytest.mark.parametrize(("name", "sent"), [("openai", INTERLEAVED), ("anthropic", events('{"text', '": "Raft"}'))])
+@pytest.mark.parametrize(
+    ("name", "sent"),
+    [("openai", INTERLEAVED), pytest.param("anthropic", events('{"text', '": "Raft"}'), marks=pytest.mark.long)],
+)
 def test_streamed_tool_calls_go_into_the_next_prompt(server: Provider, name: str, sent: list[Any]) -> None:
     server.events = sent
     stream = hexr_llm(**asking(server, name, stream=True, tools=[]))
@@ -92,7 +96,7 @@ def test_tool_calls_without_an_index() -> None:
     assert completion(deepcopy(chunks(*FUNCTIONS)))["choices"][0]["message"]["tool_calls"] == FUNCTIONS
 
 
-@pytest.mark.parametrize("name", ["openai", "anthropic"])
+@pytest.mark.parametrize("name", PROVIDERS)
 def test_only_a_whole_stream_has_an_answer(server: Provider, name: str) -> None:
     whole, left = (hexr_llm(**asking(server, name, stream=True, tools=[])) for _ in range(2))
     assert "".join(whole) == whole.answer.text
@@ -109,6 +113,7 @@ def test_a_stream_without_tools_is_a_generator(server: Provider) -> None:
     assert "".join(stream) == hexr_llm(**asking(server, "openai")).text
 
 
+@pytest.mark.long
 def test_half_a_tool_input_is_an_error(server: Provider) -> None:
     server.events = events('{"text')
     stream = hexr_llm(**asking(server, "anthropic", stream=True, tools=[]))
@@ -122,10 +127,10 @@ def test_half_a_tool_input_is_an_error(server: Provider) -> None:
     [
         ("openai", {"code": "insufficient_quota"}, "insufficient_quota"),
         ("openai", {"code": 1113}, "1113"),
-        ("anthropic", {"type": "billing_error"}, "billing_error"),
+        pytest.param("anthropic", {"type": "billing_error"}, "billing_error", marks=pytest.mark.long),
         ("openai", {"code": "words of the prompt"}, ""),
         ("openai", {"code": f"bad_{KEY}"}, ""),
-        ("anthropic", {"type": KEY}, ""),
+        pytest.param("anthropic", {"type": KEY}, "", marks=pytest.mark.long),
     ],
 )
 def test_an_error_has_the_providers_code(server: Provider, name: str, error: dict[str, Any], code: str) -> None:

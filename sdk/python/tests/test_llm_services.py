@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from .fakes import provider
 from .laptop import open_laptop
 
@@ -34,6 +36,7 @@ for url, secret, model in [
 """
 
 
+@pytest.mark.long
 def test_each_service_gets_its_own_key_and_has_a_price(tmp_path: Path) -> None:
     with open_laptop(tmp_path) as laptop, provider() as local:
         (tmp_path / "ask.py").write_text(ASK)

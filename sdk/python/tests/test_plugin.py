@@ -205,6 +205,7 @@ def test_the_canary(pytester: pytest.Pytester) -> None:
     assert "canary-" not in result.stdout.str()
 
 
+@pytest.mark.long
 def test_a_leak_is_no_expected_failure(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
@@ -219,6 +220,7 @@ def test_a_leak_is_no_expected_failure(pytester: pytest.Pytester) -> None:
     assert pytester.runpytest_subprocess(*SESSION).ret == pytest.ExitCode.TESTS_FAILED
 
 
+@pytest.mark.long
 def test_the_canary_of_a_test_that_runs_again(pytester: pytest.Pytester) -> None:
     """As plugins for flaky tests do it. The third run ends before it has a canary."""
     pytester.makeconftest(

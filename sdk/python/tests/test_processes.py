@@ -213,6 +213,7 @@ def _read(path: str) -> str:
     return functions.get(path)
 
 
+@pytest.mark.long
 def test_spawned_workers(become: Callable[..., str], agent: str) -> None:
     become(agent)
     functions.put("K", "v")

@@ -28,6 +28,7 @@ def laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
         yield opened
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("url", "path"), [(None, "v1"), ("https://api.acme.test/gateway", "gateway")])
 def test_a_program_loads_its_files_after_importing_hexr(laptop: Laptop, url: str | None, path: str) -> None:
     (project := laptop.home / path).mkdir()

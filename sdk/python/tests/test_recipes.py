@@ -46,6 +46,7 @@ def test_agents(cluster: DevCluster, server: Provider, name: str) -> None:
     assert "SEARCH_KEY" not in str([request.body for request in server.requests])  # no tool's schema has it
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("block", [0, 1])
 def test_the_readme(cluster: DevCluster, server: Provider, block: int) -> None:
     program = re.findall(r"^```python\n(.*?)^```$", (SDK / "README.md").read_text(), re.DOTALL | re.MULTILINE)[block]
@@ -68,6 +69,7 @@ GROQ_API_KEY=todo
 """
 
 
+@pytest.mark.long
 def test_a_dotenv_file(cluster: DevCluster, agent: str, tmp_path: Path) -> None:
     """`hexrd run` gives a program what python-dotenv gave it, and a placeholder for the key of a model."""
     file = tmp_path / ".env"
@@ -109,6 +111,7 @@ for secret in ("OPENAI_API_KEY", "OTHER"):
     assert done.stdout.splitlines() == want, done.stderr
 
 
+@pytest.mark.long
 def test_fastapi(server: Provider) -> None:
     from fastapi.testclient import TestClient
 
@@ -124,6 +127,7 @@ async def _close() -> None:
     await _default.async_client().close()
 
 
+@pytest.mark.long
 def test_pytest() -> None:
     """Without a cluster."""
     command = [sys.executable, "-m", "pytest", "-q", *INNER_PYTEST, str(RECIPES / "test_agent.py")]

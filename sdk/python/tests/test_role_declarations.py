@@ -139,6 +139,7 @@ def test_a_frozen_object_with_slots() -> None:
     assert dataclasses.replace(as_writer(Tool("a")), name="b").run() == "writer"
 
 
+@pytest.mark.long
 def test_a_langchain_tool_class() -> None:
     from langchain_core.tools import BaseTool
 
@@ -158,6 +159,7 @@ def test_a_langchain_tool_class() -> None:
         assert as_researcher(tool.invoke)("x") == as_researcher(asyncio.run)(tool.ainvoke("x")) == "writer"
 
 
+@pytest.mark.long
 def test_a_chain_keeps_its_role_in_a_longer_chain_or_a_graph() -> None:
     from langchain_core.runnables import RunnableLambda
     from langgraph.graph import StateGraph
@@ -171,6 +173,7 @@ def test_a_chain_keeps_its_role_in_a_longer_chain_or_a_graph() -> None:
     assert graph.invoke([]) == asyncio.run(graph.ainvoke([])) == writers
 
 
+@pytest.mark.long
 def test_a_converted_tool_keeps_its_role() -> None:
     from langchain_core.tools import StructuredTool
 
@@ -232,6 +235,7 @@ subprocess.run([sys.executable, "-c", worker], input=cloudpickle.dumps(Junior())
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("others", ["", ",acme/roles/main"])
 def test_cloudpickle_sends_a_scripts_class_to_a_worker(cluster: DevCluster, others: str) -> None:
     done = cluster.run("acme/roles/writer" + others, sys.executable, "-c", BY_VALUE)

@@ -116,7 +116,7 @@ class Program:
         in_thread(declare(inner))
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2, 3))])
 def test_every_read_is_the_declared_roles(seed: int) -> None:
     with contextlib.ExitStack() as stack:
         program = Program(seed, stack)

@@ -120,7 +120,7 @@ def who_in_a_pool() -> str:
         return pool.submit(who).result()
 
 
-@pytest.mark.parametrize("method", ["fork", "spawn"])
+@pytest.mark.parametrize("method", ["fork", pytest.param("spawn", marks=pytest.mark.long)])
 def test_process_pools_carry_the_submitters_role(method: str) -> None:
     context = multiprocessing.get_context(method)
     with ProcessPoolExecutor(1, context) as executor:

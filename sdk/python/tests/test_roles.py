@@ -15,7 +15,7 @@ from hexr.testing import DevCluster
 ROLES = str(Path(__file__).resolve().parent.parent / "examples" / "roles.py")
 
 
-@pytest.mark.parametrize("framework", ["plain", "autogen", "crewai"])
+@pytest.mark.parametrize("framework", [pytest.param("plain", marks=pytest.mark.long), "autogen", "crewai"])
 def test_each_role_reads_its_own(cluster: DevCluster, framework: str) -> None:
     module = {"autogen": "autogen_core", "crewai": "crewai"}.get(framework)
     if module and importlib.util.find_spec(module) is None:

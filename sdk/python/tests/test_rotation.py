@@ -146,6 +146,7 @@ def test_no_frame_of_ours_holds_the_value(vault: VaultClient, asynchronous: bool
 LEASE = 4.0  # seconds in which any machine renews it; an election may take longer, so these tests use one node
 
 
+@pytest.mark.long
 def test_one_rotator_at_a_time_for_as_long_as_it_takes(hexr_vault: VaultClient) -> None:
     hexr_vault.put("K", "old")
 
@@ -160,6 +161,7 @@ def test_one_rotator_at_a_time_for_as_long_as_it_takes(hexr_vault: VaultClient) 
     assert hexr_vault.get("K") == "new"
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("hexr_vault")
 def test_asynchronous() -> None:
 

@@ -101,6 +101,7 @@ main(hexr_agent("crew", "dev", "writer2")(vault.get_client)())
 """
 
 
+@pytest.mark.long
 def test_a_role_in_doubt_gets_only_shared_placeholders(laptop: Laptop) -> None:
     (laptop.home / "doubt.py").write_text(IN_DOUBT)
     done = laptop.sh("hexrd run -- python doubt.py")

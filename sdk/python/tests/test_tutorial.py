@@ -44,6 +44,7 @@ def pattern(shown: str) -> str:
     return "(?m)" + "".join(f"^{line} *\n" for line in lines)
 
 
+@pytest.mark.long
 def test_tutorial(laptop: Laptop) -> None:
     done = laptop.sh("\nprintf '\\f'\n".join(command for command, _ in steps()))
 
@@ -70,6 +71,7 @@ def commands(page: str) -> list[str]:
     return re.findall(r"(?m)^    (hexrd .*)", (REPOSITORY / page).read_text(encoding="utf-8"))
 
 
+@pytest.mark.long
 def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
     (shop := laptop.home / "shop").mkdir()
     (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nSESSION_SECRET=k3j4h5g6f7d8s9a0k3j4h5g6f7\n")
@@ -88,6 +90,7 @@ def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
     assert laptop.users()[-2:] == ["shop/main"] * 2
 
 
+@pytest.mark.long
 def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
     shown = commands("docs/keys.md")
     first = next(i for i, command in enumerate(shown) if "--all-scopes" in command)

@@ -141,6 +141,7 @@ def test_asynchronous(become: Callable[..., str], agent: str) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.long
 def test_no_gap_and_no_duplicate_while_nodes_die(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """A watch of each kind of client, with nodes killed under it."""
     seen: list[int] = []
@@ -194,6 +195,7 @@ def test_no_gap_and_no_duplicate_while_nodes_die(shaky: DevCluster, monkeypatch:
     assert seen == seen_async == list(range(1, 21))
 
 
+@pytest.mark.long
 def test_a_node_that_hangs_is_left(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in shaky.identity("acme/hung").items():
         monkeypatch.setenv(name, value)
