@@ -177,14 +177,14 @@ func newNodeKey(t testing.TB) *NodeKey {
 func TestKeyFile(t *testing.T) {
 	dir, secret := t.TempDir(), bytes.Repeat([]byte{7}, 32)
 	key := KeyFile(filepath.Join(dir, "wrapper.key"))
-	if err := os.WriteFile(string(key)+".new", []byte("hexrd-wra"), 0o600); err != nil { // killed in the midst of it
+	if err := os.WriteFile(string(key)+".hexrd-new", []byte("hexrd-wra"), 0o600); err != nil { // killed in the midst of it
 		t.Fatal(err)
 	}
 	wrapped, err := key.Wrap(t.Context(), secret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left, err := filepath.Glob(filepath.Join(dir, "*.new")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(dir, "*.hexrd-new")); err != nil || len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}
 	if _, err := key.Wrap(t.Context(), secret); err != nil {

@@ -61,7 +61,7 @@ func (f KeyFile) create() (tink.AEAD, error) {
 	defer clear(key)
 	rand.Read(key)
 	path := string(f)
-	made := path + ".new"
+	made := path + durable.Unfinished
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) { // of one that was killed here
 		return nil, err
 	}

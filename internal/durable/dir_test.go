@@ -40,7 +40,7 @@ func TestMakeDir(t *testing.T) {
 
 func TestWriteFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "f")
-	if err := os.WriteFile(file+".new", []byte("half of a longer one"), 0o600); err != nil { // killed in the midst of it
+	if err := os.WriteFile(file+".hexrd-new", []byte("half of a longer one"), 0o600); err != nil { // killed in the midst of it
 		t.Fatal(err)
 	}
 	other := filepath.Join(t.TempDir(), "other")
@@ -51,7 +51,7 @@ func TestWriteFile(t *testing.T) {
 		if got, err := os.ReadFile(file); err != nil || string(got) != want {
 			t.Errorf("%q, %v", got, err)
 		}
-		if err := os.Symlink(other, file+".new"); err != nil {
+		if err := os.Symlink(other, file+".hexrd-new"); err != nil {
 			t.Fatal(err)
 		}
 	}

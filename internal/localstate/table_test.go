@@ -48,7 +48,7 @@ func TestManualHasTheTable(t *testing.T) {
 
 func TestUnknownFilesAreFound(t *testing.T) {
 	root, receipt := t.TempDir(), "hexrd-dev/imported/"+strings.Repeat("a", 64)
-	known := []string{receipt + ".1.put", receipt + ".superseded", "hexrd-dev/nodes/n1/data/keyring", "hexrd-dev/projects.json.new"}
+	known := []string{receipt + ".1.put", receipt + ".superseded", "hexrd-dev/nodes/n1/data/keyring", "hexrd-dev/projects.json.hexrd-new"}
 	unknown := []string{"hexrd-dev/cache/a", "hexrd-dev/fronts/a/token", receipt + ".other", "hexrd-new", "hexrd-sandbox/snapshots/a/b"}
 	for _, name := range slices.Concat(known, unknown) {
 		file := filepath.Join(root, name)

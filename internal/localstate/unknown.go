@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/durable"
 )
 
 // Patterns for Kind.Files.
@@ -23,7 +25,7 @@ func Unknown(root string) (files []string) {
 		case err != nil: // it was just removed
 		case entry.IsDir() && isKnown(name+"/", wholeDirs):
 			return fs.SkipDir
-		case !entry.IsDir() && !isKnown(strings.TrimSuffix(name, ".new"), patterns): // durable.WriteFile's
+		case !entry.IsDir() && !isKnown(strings.TrimSuffix(name, durable.Unfinished), patterns):
 			files = append(files, name)
 		}
 		return nil

@@ -122,7 +122,7 @@ func (o override) write(file string) error {
 	if err != nil {
 		return err
 	}
-	return durable.Replace(file, []byte(header+strings.ReplaceAll(string(text), "$", "$$")), 0o600, durable.SameOwner)
+	return durable.WriteFile(file, []byte(header+strings.ReplaceAll(string(text), "$", "$$")))
 }
 
 const hostGateway = lasting.BridgeHost + ":host-gateway"
