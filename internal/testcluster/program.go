@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // Program returns the path of hexrd, built with the tag hexrdfault (see package fault). That is the program in
@@ -27,7 +29,7 @@ func Program(t testing.TB) string {
 }
 
 var program = sync.OnceValues(func() (string, error) {
-	race := raceDetector && !testing.Short()
+	race := testpace.RaceDetector && !testing.Short()
 	path := os.Getenv("HEXRD_TEST_BIN")
 	if path == "" || race {
 		return build(race)

@@ -1,4 +1,4 @@
-// Package testpace makes tests of real expiry independent of the machine's speed.
+// Package testpace keeps costly tests out of `make test`, and makes tests of real expiry independent of the machine's speed.
 package testpace
 
 import (
