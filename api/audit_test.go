@@ -11,6 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestPagesOfAQueryEnd: each page of an audit query has an audit row itself, which the pages after
@@ -36,6 +37,7 @@ func TestPagesOfAQueryEnd(t *testing.T) {
 // TestTailLetsRowsGather: a tail looks ten times a second at most, however many entries come. Each look costs the node, also
 // for an agent whose rows are few among all.
 func TestTailLetsRowsGather(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const gets = 300
 	agent := startNode(t).Client("/agent/acme/bot/main")

@@ -26,6 +26,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -175,6 +176,7 @@ func TestBrokerTokens(t *testing.T) {
 
 // TestLoginsAreRevoked: a login survives the restart of its node, but not the removal of that node or of its issuer.
 func TestLoginsAreRevoked(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := startLogins(t, 3)
 	l.syncKeys()
@@ -214,6 +216,7 @@ func TestLoginsAreRevoked(t *testing.T) {
 
 // TestFloodOfBadTokens: the node closes the flood's connections, records nothing, and serves a login from the same address.
 func TestFloodOfBadTokens(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := startLogins(t, 1)
 	l.syncKeys()

@@ -9,11 +9,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestUnblockedIsAnswered: a get after an unblock was acknowledged is answered by every
 // node, also by one that has not applied the unblock yet.
 func TestUnblockedIsAnswered(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := testcluster.Start(t, 3)
 	const agent = "agent/acme/bot"
@@ -54,6 +56,7 @@ func TestUnblockedIsAnswered(t *testing.T) {
 // TestBlockEndsAFlood: each call of a blocked agent has an audit row. So a block must slow it down, or it would go on
 // filling the disks of all nodes, directly or through a broker.
 func TestBlockEndsAFlood(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const burst = 20
 	l, ctx := newLimited(t), t.Context()
@@ -87,6 +90,7 @@ func TestBlockEndsAFlood(t *testing.T) {
 // TestBlockEndsABrokersFlood: a broker that was taken over holds its agents' tokens, and each use counts for its agent. After
 // a block it can neither use up their rates nor fill the disks in their names. It still learns that running requests must end.
 func TestBlockEndsABrokersFlood(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const burst, brokerBurst = 20, 200
 	l, ctx := newLimited(t), t.Context()

@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func (l logins) issuedAt(path string, at time.Time) tls.Certificate {
@@ -93,6 +94,7 @@ func TestRevocationCoversEveryRoute(t *testing.T) {
 }
 
 func TestRevokedCertificateHasItsOwnLimits(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l, cutoff := startLogins(t, 1), time.Now().Add(-10*time.Minute)
 	l.ok(l.Operator.Revoke(t.Context(), "agent/acme/bot", cutoff))

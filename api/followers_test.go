@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestFollowersAdmitAtOnce: once a change is acknowledged, a follower no longer refuses what it allows.
 func TestFollowersAdmitAtOnce(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	leader := c.Leader()

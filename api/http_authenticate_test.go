@@ -20,6 +20,7 @@ import (
 
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -209,6 +210,7 @@ func (b *bearers) strange(path string) *http.Client {
 // TestTokensEnd: a token ends within seconds, on open streams too, when its key leaves the bundle, the
 // setting is turned off, or its agent is blocked.
 func TestTokensEnd(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const bot = "/agent/acme/bot/main"
 	for _, c := range []struct {

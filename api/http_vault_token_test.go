@@ -12,9 +12,11 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestVaultTokenLifecycle(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const read, lookup, invalid = "GET secret/data/k", "GET auth/token/lookup-self", `["permission denied","invalid token"]`
 	l := startLogins(t, 3)

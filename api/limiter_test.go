@@ -21,6 +21,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const bot, other = "/agent/acme/bot/main", "/agent/acme/other/main"
@@ -48,6 +49,7 @@ func TestDefaultLimits(t *testing.T) {
 // TestLimits tries every documented limit on a running node: a request that is exactly at the limit
 // passes, one more is refused.
 func TestLimits(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for name, run := range map[string]func(*limited){
 		"value": func(l *limited) {

@@ -21,11 +21,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestUnreadAnswers: a caller that doesn't read its answers loses that connection and no other. A
 // caller that reads as many keeps its connections.
 func TestUnreadAnswers(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const greedy, honest = "/agent/acme/greedy/main", "/agent/acme/bot/main"
 	const answers = 64 // of 1 MiB, twice what may be unread
@@ -84,6 +86,7 @@ func TestReadAnswersDoNotCount(t *testing.T) {
 
 // TestUnreadAnswersOverHTTP: the same, where each connection has one answer.
 func TestUnreadAnswersOverHTTP(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := newLimited(t)
 	l.set("value_max_bytes", "1048576", "rate_burst", "1000000", "rate_per_second", "1000000", "in_flight_max", "2048")

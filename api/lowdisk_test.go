@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testdisk"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -63,6 +64,7 @@ func isLow(err error) bool {
 
 // TestNoRoomForASnapshot: half of the disk is free, which is room for two log segments, but not for a second store.
 func TestNoRoomForASnapshot(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	dir := t.TempDir()
 	testdisk.Mount(t, dir, 256)
@@ -157,6 +159,7 @@ func TestDiskFillsUp(t *testing.T) {
 // TestOneDiskIsLow: a full disk of a follower stops nothing, one of the leader makes another node lead,
 // and full disks of a majority stop puts on every node.
 func TestOneDiskIsLow(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	disks := map[string]*smallDisk{}
 	cluster := testcluster.Start(t, 3, func(id string, c *server.Config) {

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/frames"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // sessionOf is a session that an identity has opened.
@@ -65,6 +66,7 @@ func (s *sessionOf) ask(method string, req, resp proto.Message) (reason string) 
 // TestSessionRefusesAlike calls every method as every class, with an empty request. In a session and
 // over gRPC the answer has the same reason, and the audit gets as many rows.
 func TestSessionRefusesAlike(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := newLimited(t)
 	if err := l.Operator.Block(t.Context(), "agent/acme/blocked"); err != nil {
@@ -150,6 +152,7 @@ func TestSessionLimits(t *testing.T) {
 
 // TestSessionUnread: a caller that doesn't read its answers loses the session.
 func TestSessionUnread(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const greedy = "/agent/acme/greedy/main"
 	const answers = 64 // of 1 MiB, twice what may be unread

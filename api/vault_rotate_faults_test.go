@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -90,6 +91,7 @@ func TestRotatorIsThrottled(t *testing.T) {
 
 // TestRotationEndsOnALowDisk: the node refuses to renew the lease, but nobody else has taken it.
 func TestRotationEndsOnALowDisk(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	disk := newSmallDisk(t)
 	node := startNode(t, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") })

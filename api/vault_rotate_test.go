@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // reads gets a version of k.
@@ -120,6 +121,7 @@ func (n *runningNode) stageAndDie(value string) {
 // TestRotatorGoesAway: after a rotator died, the next one commits the staged version if that passes its
 // test, and else makes its own.
 func TestRotatorGoesAway(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot := node.Client("/agent/acme/bot/main")
@@ -175,6 +177,7 @@ func TestRotatorGoesAway(t *testing.T) {
 
 // TestPutWinsOverARotation: a put stays, at whichever step of a rotation it comes. A put before the rotation doesn't stop it.
 func TestPutWinsOverARotation(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot := node.Client("/agent/acme/bot/main")
@@ -227,6 +230,7 @@ func TestBadGraceMakesNoValue(t *testing.T) {
 // TestOneRotatorAtATime: of many rotators that begin together only one works at a time, even if it has to
 // renew its lease.
 func TestOneRotatorAtATime(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	node.put(node.Client("/agent/acme/bot/main"), "k", "")

@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestPutGetDelete(t *testing.T) {
@@ -116,6 +117,7 @@ func TestTail(t *testing.T) {
 
 // TestWhoAmINamesTheMembers: any node tells a caller where all of them are, and leaves out one that was removed.
 func TestWhoAmINamesTheMembers(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	nodes := testcluster.Start(t, 3)
 	expect := func(want ...string) {

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/issuer"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -123,6 +124,7 @@ func (c tokenCluster) verify(token string) (kid string, got claims) {
 // TestCloudTokens: every node issues tokens that the published keys verify, also without the leader that
 // was; each has its audit row, and names it.
 func TestCloudTokens(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startIssuer(t)
 	c.putRole("cloud/aws")
@@ -175,6 +177,7 @@ func TestCloudTokens(t *testing.T) {
 
 // TestWhoGetsTokens: an agent that may read the role, and nobody who is blocked.
 func TestWhoGetsTokens(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startIssuer(t)
 	ctx := t.Context()
@@ -226,6 +229,7 @@ func TestWhoGetsTokens(t *testing.T) {
 // TestSigningKeyRotation: a new key is published beside the old one, which signs for another day; if the
 // old one leaked, the new one signs at once and the old one is not published any more.
 func TestSigningKeyRotation(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startIssuer(t)
 	ctx := t.Context()

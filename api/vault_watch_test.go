@@ -11,6 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const patience = 60 * time.Second
@@ -190,6 +191,7 @@ func TestWatchEndsWithABlock(t *testing.T) {
 // TestWatchGoesOnWithARenewedSVID: the client's stream ends with each SVID, and
 // its caller sees neither a gap nor an event twice.
 func TestWatchGoesOnWithARenewedSVID(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	c, err := client.Dial(t.Context(), client.Config{Addrs: node.Addresses(), Socket: node.Socket("/agent/acme/bot/main", 5*time.Second), Retries: 50})
@@ -253,6 +255,7 @@ func TestWatchResync(t *testing.T) {
 // TestSlowWatchIsEnded: the node ends the watch of a client that reads no events. When the client reads
 // again, it misses none.
 func TestSlowWatchIsEnded(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot, slow := node.Client("/agent/acme/bot/main"), node.Client("/agent/acme/bot/researcher")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -71,6 +72,7 @@ func testRanges(t *testing.T, s *stage) {
 
 // Programs that don't read hold a bounded share of the buffers, and lose it when they are blocked.
 func TestRangeBudget(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, file := newStage(t), bytes.Repeat([]byte("-------\n"), maxMeasured/8)
 	s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(file) })

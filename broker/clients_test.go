@@ -7,10 +7,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestClientRequests sends what client libraries send. test/clients runs the libraries themselves.
 func TestClientRequests(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := newStage(t)
 	for name, test := range map[string]func(*testing.T, *stage){

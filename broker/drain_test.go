@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // startRestartable replaces the stage's broker. drain returns after the new one has drained and stopped.
@@ -71,6 +72,7 @@ func TestDrainingBrokerServesAndBlocks(t *testing.T) {
 
 // The bodies are streamed, so no front could send one again.
 func TestRestartLosesAndRepeatsNoRequest(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := newStage(t)
 	ctx, stop := context.WithCancel(t.Context())

@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // exchanger answers as OpenAI and Anthropic do, and verifies tokens with the cluster's published keys.
@@ -52,6 +53,7 @@ func (e *exchanger) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // TestCloudRoles: where a role is in place of a key, the program sends what it ever did. The broker
 // exchanges the cluster's token at the service, and the program sees neither token.
 func TestCloudRoles(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "auth.openai.com", "api.anthropic.com")}
 	service := &exchanger{keys: s.issuer(t)}

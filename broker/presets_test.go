@@ -7,10 +7,12 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestPresets: a node takes each of them, and the documentation names them.
 func TestPresets(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := &stage{Cluster: testcluster.Start(t, 1)}
 	page := readPage(t, "broker.md")

@@ -11,10 +11,12 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // Go's client repeats a GET if a kept connection closes before the response's first byte. So no hop may close one like that.
 func TestBrokenResponsesAreNotRequestedAgain(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	overBothProtocols(t, func(t *testing.T, s *stage) {
 		s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {

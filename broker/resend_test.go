@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/broker/internal/replay"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -53,6 +54,7 @@ func TestRefusedTokenIsReplaced(t *testing.T) {
 
 // Only a body that the broker holds may use HTTP/2, so the protocol shows the state of its budget.
 func TestBodiesShareABudgetUntilTheirAnswersBegin(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, large := newStage(t), strings.Repeat("x", replay.MaxBody)
 	arrived, begin := make(chan struct{}), make(chan struct{})

@@ -12,12 +12,14 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const mainScope = "spiffe://hexr.cloud" + agentPath
 
 // A key in main's scope hides each kind of shared secret from main, but not from a front that expects the shared one.
 func TestFrontChoosesTheScope(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "auth.openai.com", "api.other.com")}
 	s.socket = s.startBroker(t, s.services.upstream())

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 var (
@@ -89,6 +90,7 @@ func routesTo(t *testing.T, protocol string, h http.Handler) (direct, byBase, by
 // TestSoak: no request fails whose body the service reads, whatever came before it, and none arrives twice.
 // `make test-soak` runs it in full.
 func TestSoak(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const callers = 2 // on each route
 	protocols := []string{http1, http2}

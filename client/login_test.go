@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -39,6 +40,7 @@ func TestBrokerTokenFollowsARenewal(t *testing.T) {
 
 // TestLoginOutlivesItsNode: the clients know one address, and that member signs their SVIDs and is then removed.
 func TestLoginOutlivesItsNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()

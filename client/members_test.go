@@ -21,6 +21,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -72,6 +73,7 @@ func TestCloseEndsCallsAndWatches(t *testing.T) {
 
 // TestNameWithSeveralRecords: where HEXR_ADDR is one name for all nodes, a call reaches one that runs.
 func TestNameWithSeveralRecords(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	nodes, cfg := startBehindName(t, 3, func() []string { return []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} })
 	cfg.OnlyAddrs, cfg.Timeout, cfg.Retries = true, time.Minute, 1000
@@ -120,6 +122,7 @@ func TestNameWithAWaitingNode(t *testing.T) {
 
 // TestWaitingNodeTakesNoMembersAway: an idle client asks for the members at a node that has lost its disk since.
 func TestWaitingNodeTakesNoMembersAway(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	nodes, cfg := startBehindName(t, 3, func() []string { return []string{"127.0.0.1", "127.0.0.9"} })
 	bot := nodes.Dial("/agent/acme/bot/main", cfg)

@@ -7,10 +7,12 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/fsmtest"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestNobodyRemovesRowsAlone: it takes an auditor's archive, an operator's setting, and a week.
 func TestNobodyRemovesRowsAlone(t *testing.T) {
+	testpace.Costly(t)
 	const (
 		granted, denied, invalid = fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_DENIED, fsmpb.Outcome_OUTCOME_INVALID
 		week                     = int64(7 * 24 * time.Hour)

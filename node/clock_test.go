@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestClock(t *testing.T) {
@@ -64,6 +65,7 @@ const tenYears = 10 * 365 * 24 * time.Hour
 // it led, ahead or behind. Nothing it says reaches the log, and another node
 // leads.
 func TestLeaderWithAWrongClock(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for _, off := range []time.Duration{tenYears, -tenYears} {
 		t.Run(off.String(), func(t *testing.T) {

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestSweepKeepsUp: many secrets that were deleted reach their end together, more than
 // one sweep takes. All are destroyed.
 func TestSweepKeepsUp(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const secrets = 3 * expiryLimit
 	g := newGroup(t)

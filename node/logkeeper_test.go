@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
@@ -32,6 +33,7 @@ func (g *group) outrun() {
 
 // TestAbsentMemberNeedsNoSnapshot: it catches up from a voter that did not lead when it left, and has restarted since.
 func TestAbsentMemberNeedsNoSnapshot(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond})
 	g.must(g.put(g.node("n3"), "k"))
@@ -81,6 +83,7 @@ func (g *group) fillSegment(leader *Node) []uint64 {
 
 // TestShortDiskIsCompactedEarly: entries arrive faster than raft takes snapshots, as they do at a member that returns.
 func TestShortDiskIsCompactedEarly(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.limit, g.spare = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}, func() int64 { return raftlog.SegmentSize }
@@ -93,6 +96,7 @@ func TestShortDiskIsCompactedEarly(t *testing.T) {
 
 // TestKeptEntriesAreDropped: a quiet node drops them when its disk runs short, and when their member is removed.
 func TestKeptEntriesAreDropped(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	var spare atomic.Int64

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
 // TestNewDiskStandsForNoElection: the first node's new disk has got the log up to where that node was the only voter, and
 // hears no more of the leader. If it elected itself, it would cut the others' logs back to its own.
 func TestNewDiskStandsForNoElection(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	dir, early := filepath.Join(g.dir, "n1"), filepath.Join(g.dir, "early")

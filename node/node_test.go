@@ -16,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
@@ -80,6 +81,7 @@ func TestFollowerComesBackBySnapshot(t *testing.T) {
 // TestConflictingLogUnderASnapshot is hashicorp/raft#697: a follower whose log
 // reaches beyond the snapshot that it is sent, with entries of another history.
 func TestConflictingLogUnderASnapshot(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{TrailingEntries: 1})
 	g.must(g.put(g.leader(), "before"))

@@ -7,11 +7,13 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestOldRowsAreRemoved: the leader has archived rows removed once they are old enough. A node that joins later gets
 // the cluster's audit all the same.
 func TestOldRowsAreRemoved(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.limit = Limits{IdleInterval: 50 * time.Millisecond, SnapshotEntries: 50, SnapshotInterval: 100 * time.Millisecond, TrailingEntries: 10}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // copyDir is a backup of a node that does not run.
@@ -68,6 +69,7 @@ func olderCopy(t *testing.T, all bool) {
 
 // TestOlderCopyIsRefusedInAQuietCluster: no entry has followed the follower's last report, so only the leader's memory has it.
 func TestOlderCopyIsRefusedInAQuietCluster(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{IdleInterval: time.Hour})
 	dir, backup := filepath.Join(g.dir, "n3"), filepath.Join(g.dir, "backup")
@@ -120,6 +122,7 @@ func TestCopyOfSecondNodeIsRefused(t *testing.T) {
 // TestOneRemembers: of three nodes one was away while another one wrote what its disk then
 // loses, and the third, which knows that, starts last. The older copy waits for it.
 func TestOneRemembers(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.timers.RollbackWait = time.Hour
@@ -162,6 +165,7 @@ func TestOneRemembers(t *testing.T) {
 // TestNobodyKnowsIt: a node that was removed, or whose directory is another
 // cluster's, ends and says so.
 func TestNobodyKnowsIt(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for refused, why := range map[*refusal.Error]error{refusal.NotMember: ErrRemoved, refusal.WrongCluster: ErrForeign, refusal.NewerEpoch: ErrLeftBehind} {
 		t.Run(refused.Reason, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -36,6 +37,7 @@ func fetchPage(t *testing.T, c *http.Client, url string) (int, string) {
 
 // TestExpiringCertificates: every node warns about a certificate that one node has seen, until it is renewed or its holder is blocked.
 func TestExpiringCertificates(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const day, prefix = 24 * time.Hour, "spiffe://hexr.cloud"
 	c := testcluster.Start(t, 3)

@@ -11,11 +11,13 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestFullNode: one tenant's agents hold more idle connections than the node allows. Everybody is still served.
 func TestFullNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const limit = 64
 	var log testcluster.Buffer

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/store/storepb"
@@ -22,6 +23,7 @@ import (
 
 // TestOtherFormats: start and recover name the format and the way forward, and change no file.
 func TestOtherFormats(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for want, rewrite := range map[string]func(*testing.T, server.Config){
 		"format 99, which is newer":           storeFormat(99),

@@ -6,10 +6,12 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestForwardsAreCounted: a follower's metrics say how its leader answers.
 func TestForwardsAreCounted(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	cluster := testcluster.Start(t, 2)
 	testcluster.Until(t, "a forward to be counted", func() bool {

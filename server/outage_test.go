@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -40,6 +41,7 @@ func TestNoQuorumIsSaid(t *testing.T) {
 // TestTailFromItsBeginning: the node that shows the audit ends before a first row came. What
 // is appended meanwhile is shown by the next one.
 func TestTailFromItsBeginning(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	tailing := c.Client("/hexr/auditor/aud", "n2", "n3")
@@ -76,6 +78,7 @@ func TestTailFromItsBeginning(t *testing.T) {
 
 // TestTailLeavesANodeAlone: a node that lost the others has no new rows to show. Its clients are to go on at one that has.
 func TestTailLeavesANodeAlone(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

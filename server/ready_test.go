@@ -5,10 +5,12 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestReadyOnceCaughtUp: a restarted follower knows the leader before it has the entries that it missed, and its lists wait for those.
 func TestReadyOnceCaughtUp(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	c.Stop("n3")

@@ -10,12 +10,14 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestWatchAfterRecovery: a client has seen a change that the cluster was recovered without. Its cursor names a place that
 // the log has passed again, with other changes. It hears that it has to read the secrets anew.
 func TestWatchAfterRecovery(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	agent := c.Client("/agent/acme/bot/main")
@@ -57,6 +59,7 @@ func TestWatchAfterRecovery(t *testing.T) {
 // TestRemovedNodeIsNotRecovered: the directory of a node that was removed is all that is left. Its log would refuse it, and
 // `hexrd recover` says so before.
 func TestRemovedNodeIsNotRecovered(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2)
 	if err := c.Operator.RemoveMember(t.Context(), "n2"); err != nil {
@@ -79,6 +82,7 @@ func TestRemovedNodeIsNotRecovered(t *testing.T) {
 // TestNoRecoveryBesideARunningNode: halfway through a change of the CA, the nodes don't trust each other. They are not lost,
 // and a recovery would make two clusters of them.
 func TestNoRecoveryBesideARunningNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2)
 	c.Stop("n2")

@@ -9,12 +9,14 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestRemovedNodeEndsForGood: a node that was removed ends without an error, so that systemd does not start it again. For
 // some seconds after each start it would tell operators that nobody leads.
 func TestRemovedNodeEndsForGood(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	t.Run("the leader", func(t *testing.T) { removedNodeEnds(t, "n2") })
 	t.Run("a follower", func(t *testing.T) { removedNodeEnds(t, "n1") }) // nobody tells it that its removal is committed
@@ -50,6 +52,7 @@ func removedNodeEnds(t *testing.T, leader string) {
 // TestInterruptedRemovalIsFinished: the log has removed a node, and nobody told raft. Raft would go on sending it
 // snapshots, which hold the newest keys.
 func TestInterruptedRemovalIsFinished(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	id := c.ID()

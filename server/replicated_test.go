@@ -15,12 +15,14 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestConfigurationDecidesNothing: three nodes that are configured as differently
 // as can be decide the same accesses, in the same order, with the same outcomes.
 func TestConfigurationDecidesNothing(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	r := &mixedLoad{t, testcluster.Start(t, 3, func(id string, c *server.Config) {
 		switch id {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestWarningOutlastsTheCertificate(t *testing.T) {
@@ -43,6 +44,7 @@ func TestWarningAboutAnArchiverThatNeverWorked(t *testing.T) {
 }
 
 func TestEveryNodeKnowsTheLastBackupReport(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2)
 	for node, failing := range map[string]bool{"n1": true, "n2": false} {

@@ -8,11 +8,13 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestCacheIsBounded: a full cache makes room for what is put now, and what it holds is
 // what was put.
 func TestCacheIsBounded(t *testing.T) {
+	testpace.Costly(t)
 	c := currentVersions{}
 	key := func(n uint64) []byte { return binary.BigEndian.AppendUint64(make([]byte, 8), n) }
 	head := func(n uint64) *fsmpb.Head {

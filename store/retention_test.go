@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/fsmtest"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const unit = audit.RemovalUnit
@@ -80,6 +81,7 @@ func (r *recorder) Apply(index, term uint64, data []byte, capture bool) ([]*fsmp
 // TestRemovedRows: what is removed is gone from the disk, and everything about later rows goes on as it was, also after a
 // restart, and in a fresh node that gets a snapshot.
 func TestRemovedRows(t *testing.T) {
+	testpace.Costly(t)
 	b := newCluster(t)
 	b.Set("audit_keep", "168h")
 	b.auditRows(unit + 300)
@@ -137,6 +139,7 @@ func TestRemovedRows(t *testing.T) {
 
 // TestQueryPaysForRuns: who asks for few rows among many looks into each run of the index. That counts, and a page ends.
 func TestQueryPaysForRuns(t *testing.T) {
+	testpace.Costly(t)
 	b := newCluster(t)
 	b.One(otherID, get("first", "", 0), none)
 	b.auditRows(3 * runRows)
@@ -160,6 +163,7 @@ func TestQueryPaysForRuns(t *testing.T) {
 
 // TestKillAmidRemoval: a store that was killed right after it removed rows has removed them, or does so again.
 func TestKillAmidRemoval(t *testing.T) {
+	testpace.Costly(t)
 	b := newBench(t)
 	r := &recorder{Machine: b.store}
 	b.Machine = r

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRetriesAreAppliedOnce: a client may send its last try fsm.RetryWindow after the first
@@ -48,6 +49,7 @@ func TestRetriesAreAppliedOnce(t *testing.T) {
 // TestRestoredStoreKeepsUp: a store that was just opened or restored has to catch up with its leader, so a change may cost it no more
 // lookups in the database than it costs the leader.
 func TestRestoredStoreKeepsUp(t *testing.T) {
+	testpace.Costly(t)
 	const puts = 200
 	lookups := func(between func(*bench)) int64 {
 		b := newCluster(t)

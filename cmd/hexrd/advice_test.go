@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // background runs a command until stop is called or the test ends.
@@ -49,6 +50,7 @@ func startInPlace(t *testing.T) (operator, anonymous laptop, stop func()) {
 }
 
 func TestCIJobFollowsTheGuideAndTheAdvice(t *testing.T) {
+	testpace.Costly(t)
 	operator, job, _ := startInPlace(t)
 	guide, err := os.ReadFile("../../docs/login.md")
 	if err != nil {
@@ -86,6 +88,7 @@ func TestCIJobFollowsTheGuideAndTheAdvice(t *testing.T) {
 }
 
 func TestAgentIsWarnedOfItsCertificate(t *testing.T) {
+	testpace.Costly(t)
 	operator, agent, _ := startInPlace(t)
 	operator.want("hexrd cert issue acme/crew/a --name a; hexrd cert issue acme/crew/b --name b", 0, "")
 	ageCertificate(t, operator.home, "b")
@@ -113,6 +116,7 @@ func ageCertificate(t *testing.T, dir, name string) {
 }
 
 func TestMovedNodeGetsACertificateForItsAddress(t *testing.T) {
+	testpace.Costly(t)
 	operator, node, stop := startInPlace(t)
 	stop()
 	node.background("hexrd start --config n1/hexrd.yaml --advertise localhost:${ADDR#*:}")

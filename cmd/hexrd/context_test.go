@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // laptop runs shell commands in a home directory of its own, with this binary as hexrd and the cluster's ca.pem.
@@ -58,6 +59,7 @@ func (l laptop) certificate(c *testcluster.Cluster, dir, id string) {
 }
 
 func TestContexts(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	l := newLaptop(t, c)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // keyHolder runs commands as one identity.
@@ -52,6 +53,7 @@ func followWarnings(t *testing.T, out string) (last string) {
 }
 
 func TestFindALeakedKey(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	ann, op := newKeyHolder(t, c, "/hexr/provisioner/acme/ann"), newKeyHolder(t, c, "/hexr/operator/zoe")
@@ -91,6 +93,7 @@ func TestFindALeakedKey(t *testing.T) {
 }
 
 func TestImportWarnsOfRotatedKeys(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	ann, file := newKeyHolder(t, c, "/hexr/provisioner/acme/ann"), filepath.Join(t.TempDir(), ".env")

@@ -9,12 +9,14 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestInitWithoutTokens does what the Helm chart does: three nodes start together with the same flags, and a job makes the
 // first one begin a cluster, however often it runs. The others join by their SPIFFE ID alone.
 func TestInitWithoutTokens(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.New(t)
 	ids := []string{"hexrd-0", "hexrd-1", "hexrd-2"}

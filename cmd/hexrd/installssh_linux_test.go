@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // localSSH runs its command here, with hosts/HOST as the home directory. `make test-machines` uses OpenSSH.
@@ -46,6 +48,7 @@ func keyOnHost(t *testing.T, dir, host string) string {
 }
 
 func TestAKeyIsReplacedEvenIfItsHostWasDown(t *testing.T) {
+	testpace.Costly(t)
 	hexrd := agentHosts(t)
 	issued := certFiles(t, "one")["key.pem"]
 	hexrd(0, "install one --ssh a")
@@ -73,6 +76,7 @@ func TestAKeyIsReplacedEvenIfItsHostWasDown(t *testing.T) {
 }
 
 func TestSSHRefusalsChangeNothing(t *testing.T) {
+	testpace.Costly(t)
 	hexrd := agentHosts(t)
 	hexrd(0, "install one --ssh a")
 	if err := errors.Join(os.Mkdir("hosts/a/two", 0o700), os.WriteFile("hosts/a/two/key.pem", []byte("a web server's"), 0o600)); err != nil {
@@ -109,6 +113,7 @@ func TestSSHRefusalsChangeNothing(t *testing.T) {
 }
 
 func TestAHostThatSharesTheDirectoryKeepsItsKey(t *testing.T) {
+	testpace.Costly(t)
 	hexrd := agentHosts(t)
 	if err := os.Symlink("..", "hosts/self"); err != nil {
 		t.Fatal(err)
@@ -122,6 +127,7 @@ func TestAHostThatSharesTheDirectoryKeepsItsKey(t *testing.T) {
 }
 
 func TestAHostThatLosesItsRenewalsIsNamed(t *testing.T) {
+	testpace.Costly(t)
 	hexrd := agentHosts(t)
 	hexrd(0, "install one --ssh a")
 	if err := os.CopyFS("hosts/b", os.DirFS("hosts/a")); err != nil {

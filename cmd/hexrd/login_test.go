@@ -8,6 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const firstLogin = "hexrd login prod --addr $ADDR --bundle ca.pem"
@@ -36,6 +37,7 @@ func addProvider(c *testcluster.Cluster, p *oidctest.Provider) string {
 }
 
 func TestColleagueSignsInAndIsRemoved(t *testing.T) {
+	testpace.Costly(t)
 	_, operator, ann := startCompany(t)
 	operator.want("hexrd user add ann@acne.com --operator", exit.Usage, "not an --email-domain")
 	operator.want("hexrd user add ann@acme.com --auditor .", exit.Usage, "name of a tenant")
@@ -77,6 +79,7 @@ func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
 }
 
 func TestRemovingSomebodyWithUnverifiedEmail(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	p, operator, ann := companyOf(t, c)
@@ -95,6 +98,7 @@ func TestRemovingSomebodyWithUnverifiedEmail(t *testing.T) {
 }
 
 func TestRemovingASubjectWhoseAddressRemains(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	p, operator, ann := companyOf(t, testcluster.Start(t, 1))
 	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "email_verified": "1", "sub": "7"})
@@ -176,6 +180,7 @@ func TestContextOutlivesTheNodeOfItsLogin(t *testing.T) {
 }
 
 func TestParallelLoginsWait(t *testing.T) {
+	testpace.Costly(t)
 	_, operator, ann := startCompany(t)
 	operator.want("hexrd user add ann@acme.com --operator; hexrd settings set rate_per_second 20; hexrd settings set rate_burst 10", 0, "")
 	ann.want("for i in $(seq 12); do hexrd login c$i --addr $ADDR --bundle ca.pem --timeout 1m & done; wait", 0, "(signed in as.*){12}")

@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -230,6 +231,7 @@ func TestNodeStartsDuringAFailingRestore(t *testing.T) {
 // TestNodeIsAdmittedDuringAFailingRestore: the restore begins while the node asks to join. It deletes all that came after it, so
 // the node must join only when it has ended.
 func TestNodeIsAdmittedDuringAFailingRestore(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u := startUnsealed(t, 1)
 	cfg := u.Add("r1")

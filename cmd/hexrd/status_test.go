@@ -12,11 +12,13 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestStatusAsNodesFail: a script learns from the exit code whether secrets can be read, and a node that is down never
 // looks like one without lag. Removing a lost node, as one would with etcd, is refused for the true reason.
 func TestStatusAsNodesFail(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	operator, agent := c.Socket("/hexr/operator/ann", time.Hour), c.Socket("/agent/acme/bot/main", time.Hour)
@@ -91,6 +93,7 @@ func TestStatusOfACutOffNode(t *testing.T) {
 // TestNewNodeAtAWrongAddress: n2 joins with an address that leads nowhere. It says what to check, and its empty store does not
 // pass for the cluster's.
 func TestNewNodeAtAWrongAddress(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	n2 := c.Add("n2")

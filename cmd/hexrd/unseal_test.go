@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -117,6 +118,7 @@ func TestUnsealers(t *testing.T) {
 
 // TestRecoveryKey: three of five shares open each node of the cluster when its own key is gone.
 func TestRecoveryKey(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u := startUnsealed(t, 2)
 	replaced := testcluster.Shares(u.run("n1", 0, "recovery", "create"))
@@ -201,6 +203,7 @@ func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
 
 // TestRecoverKeepsTheLastKeys: the survivor has lost its key file while it ran, and there is no recovery key.
 func TestRecoverKeepsTheLastKeys(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u := startUnsealed(t, 2)
 	u.Stop("n2")

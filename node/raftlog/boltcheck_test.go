@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // FuzzBoltPages: checkBoltPages ends for any file, also a damaged one.
@@ -96,6 +98,7 @@ func TestDamagedMetaPageIsFound(t *testing.T) {
 // Whatever bit flips in what a database holds: it opens with all that was stored, or
 // says that it is damaged. bbolt alone panics in a goroutine of its own, or never returns.
 func TestFlippedBitsOfTheVotes(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	dir, file, good := storedVotes(t)
 	found := 0

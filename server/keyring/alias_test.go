@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server"
@@ -64,6 +65,7 @@ func startAWSWithAlias(t *testing.T) (move func(key string)) {
 }
 
 func TestMovedAliasLocksNothingOut(t *testing.T) {
+	testpace.Costly(t)
 	move, alias := startAWSWithAlias(t), []string{"awskms:" + awsAlias}
 	c := testcluster.Start(t, 1, func(_ string, c *server.Config) { c.Unseal = alias })
 	dir := c.Config("n1").DataDir

@@ -21,6 +21,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 )
@@ -39,6 +40,7 @@ func TestAWSKMS(t *testing.T) { unsealsWith(t, startAWS(t), "awskms:"+awsKey) }
 
 // TestBackupOpensWithKMS: the KMS key that unseals a node opens its backups, and the node's key file does not.
 func TestBackupOpensWithKMS(t *testing.T) {
+	testpace.Costly(t)
 	kms, file := startAWS(t), ""
 	c := testcluster.Start(t, 1, func(_ string, c *server.Config) {
 		file = c.Unseal[0]
@@ -76,6 +78,7 @@ func TestBackupOpensWithKMS(t *testing.T) {
 // TestBackupWhileAKeyIsRotated: a new key seals from the moment on in which the backup is made, whose log does not know it. The
 // restored cluster goes on with the key before, and can rotate that.
 func TestBackupWhileAKeyIsRotated(t *testing.T) {
+	testpace.Costly(t)
 	kms := startAWS(t)
 	withKMS := func(_ string, c *server.Config) { c.Unseal = append(c.Unseal, "awskms:"+awsKey) }
 	c := testcluster.Start(t, 1, withKMS)

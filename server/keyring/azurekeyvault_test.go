@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -21,6 +23,7 @@ const (
 // TestAzureKeyVault: Azure's client unseals a node through a server that checks who it is, and that it
 // decrypts with the version of the key that has encrypted.
 func TestAzureKeyVault(t *testing.T) {
+	testpace.Costly(t)
 	kms := startKMS(t, answerAzure)
 	kms.answersAllHosts(t)
 	t.Setenv("AZURE_TENANT_ID", azureTenant)

@@ -17,11 +17,13 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRemovedNodeGetsNothing asks, as a node that was removed, for all that
 // members get.
 func TestRemovedNodeGetsNothing(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := start(t)
 	id := f.ID()
@@ -84,6 +86,7 @@ func parseHex(s string, id *uint32) (int, error) { return fmt.Sscanf(s, "%08x", 
 // TestKeyringThatWentBack: a node whose keyring is an older copy gets what it
 // lacks from the others, and until then says that it can't answer.
 func TestKeyringThatWentBack(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := start(t)
 	file := filepath.Join(f.Config("n3").DataDir, "keyring")

@@ -16,6 +16,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -26,6 +28,7 @@ const (
 
 // TestGoogleCloudKMS: Google's client unseals a node through a server that checks its account's signature.
 func TestGoogleCloudKMS(t *testing.T) {
+	testpace.Costly(t)
 	account, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)

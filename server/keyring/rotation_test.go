@@ -10,6 +10,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -136,6 +137,7 @@ func TestRotationOfValueKeys(t *testing.T) {
 // retires once the log and the snapshots have gone on, too; what was sealed with
 // it opens after a restart.
 func TestRotationOfStorageKeys(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := start(t, func(_ string, c *server.Config) {
 		c.Snapshots.Entries, c.Snapshots.Trailing, c.Snapshots.Interval = 10, 3, 50*time.Millisecond
@@ -173,6 +175,7 @@ func TestRotationOfStorageKeys(t *testing.T) {
 // TestRotationWaitsForAMember: a rotation stays pending while a member is away,
 // says for whom it waits, and goes on by itself when it is back or removed.
 func TestRotationWaitsForAMember(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := start(t)
 	f.Stop("n3")

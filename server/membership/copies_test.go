@@ -9,11 +9,13 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestLeaderRefusesTheMoveOfARunningNode: the copy may be unable to reach the original, so the leader asks too.
 func TestLeaderRefusesTheMoveOfARunningNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2)
 	clone := c.Peers("/hexr/node/n2", c.ID())
@@ -34,6 +36,7 @@ func TestLeaderRefusesTheMoveOfARunningNode(t *testing.T) {
 // TestOriginalStaysOut: after a node has moved by a copy of its directory, the old machine boots again while the new one is down,
 // at its old address or at yet another.
 func TestOriginalStaysOut(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	c.Stop("n3")
@@ -60,6 +63,7 @@ func TestOriginalStaysOut(t *testing.T) {
 
 // TestFencedDiskRecovers: the last disk of a cluster knows of a copy that took its place, and is lost.
 func TestFencedDiskRecovers(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	c.Stop("n1")

@@ -6,6 +6,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // awaitAddress waits until the first node's configuration has a member at an address.
@@ -26,6 +27,7 @@ func awaitAddress(t *testing.T, c *testcluster.Cluster, id, addr string) {
 // TestWrongAddressIsTakenBack: a node announces an address at which nobody reaches it. So its own log never gets that
 // address, and looks right once the operator has mended the mistake.
 func TestWrongAddressIsTakenBack(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	n3 := c.Config("n3")
@@ -49,6 +51,7 @@ func TestOnlyNodeMoves(t *testing.T) {
 
 // TestNodesSwapAddresses: raft refuses a configuration with two members at one address, and changes one member at a time.
 func TestNodesSwapAddresses(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	n2, n3 := c.Config("n2"), c.Config("n3")
@@ -67,6 +70,7 @@ func TestNodesSwapAddresses(t *testing.T) {
 
 // TestNewNodeAtAMembersAddress: a new machine has the address of a dead one, and another node ID.
 func TestNewNodeAtAMembersAddress(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	c.Stop("n3")
@@ -91,6 +95,7 @@ func TestNewNodeAtAMembersAddress(t *testing.T) {
 // TestNodeAtAnotherMembersAddress: a node that lacks a write comes back at the address of a member that is down. If it
 // asked itself for that member's vote, it would lead, and cut the write from the others' logs.
 func TestNodeAtAnotherMembersAddress(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	n2, n3 := c.Config("n2"), c.Config("n3")

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -93,6 +94,7 @@ func TestTokenListShowsReplace(t *testing.T) {
 // TestNodeOfAnotherCluster: the same trust domain, even the same node ID, is not
 // enough.
 func TestNodeOfAnotherCluster(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := testcluster.Start(t, 2)
 	foreign := f.Peers("/hexr/node/n2", [16]byte{9})
@@ -131,6 +133,7 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 // and took the lead takes that one's entries. Who led before is gone: a deposed
 // leader goes on sending what it had for a moment.
 func TestLaggingFollowerAdmitsANewLeader(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := testcluster.Start(t, 4)
 	f.Stop("n3")
@@ -176,6 +179,7 @@ func TestLaggingFollowerAdmitsANewLeader(t *testing.T) {
 // TestTransferIsRefused: an operator who names a node that is down is told so, and the
 // leader goes on.
 func TestTransferIsRefused(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := testcluster.Start(t, 3)
 	f.Stop("n3")

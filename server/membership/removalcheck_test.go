@@ -13,12 +13,14 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
 // TestRemovalsLeaveAQuorum: while a node is down, an operator can remove that one,
 // and none of those that the cluster needs. What is refused is not in the log.
 func TestRemovalsLeaveAQuorum(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := testcluster.Start(t, 3)
 	f.Stop("n3")

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 )
@@ -87,6 +88,7 @@ func TestQuorumNeedsTheOldDisk(t *testing.T) {
 // TestLostQuorum: where nodes join without tokens, those that lost their disks come back by themselves once the cluster was
 // recovered without them. Until then they wait with empty disks, and don't keep anybody from recovering it.
 func TestLostQuorum(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	if _, err := c.Operator.SetSetting(t.Context(), "join_without_token", "true"); err != nil {
@@ -147,6 +149,7 @@ func TestRecoveredAtANewAddress(t *testing.T) {
 
 // TestRecoveryIsRefused: a recovery makes no second cluster, and none that its only disk is no member of.
 func TestRecoveryIsRefused(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	c.Stop("n1")

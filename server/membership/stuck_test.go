@@ -12,11 +12,13 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
 // TestStuckFollowerIsNoSpare: n3 gets heartbeats and answers for its status, but one entry never reaches it.
 func TestStuckFollowerIsNoSpare(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	var broken atomic.Bool
 	c := testcluster.Start(t, 3, func(id string, cfg *server.Config) {

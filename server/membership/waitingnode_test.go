@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestEmptyNodeSendsCallersOn: a node that lost its disk knows neither the identity rules nor the settings. Callers that
@@ -59,6 +60,7 @@ func TestEmptyNodeSendsCallersOn(t *testing.T) {
 // TestInitBesideALostQuorum: an operator who has lost two disks of three may try `hexrd init` on an empty node. They hear that
 // there is a cluster, and not that one may have begun.
 func TestInitBesideALostQuorum(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2)
 	c.Stop("n2")

@@ -22,6 +22,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -69,6 +70,10 @@ func TestAttacks(t *testing.T) {
 	t.Parallel()
 	for _, s := range attacks() {
 		t.Run(s.name, func(t *testing.T) {
+			switch s.name {
+			case "http2", "names", "tenants", "mapped":
+				testpace.Costly(t)
+			}
 			t.Parallel()
 			s.run(t)
 		})

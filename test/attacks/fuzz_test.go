@@ -29,6 +29,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/internal/frames"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // callers are one identity of each class, and nobody.
@@ -111,6 +112,7 @@ func (s *surface) call(ctx context.Context, conn *grpc.ClientConn, m protoreflec
 // FuzzGRPC sends any bytes to any method as any class of caller: the node
 // answers with a message of the method's, or with an error that is not INTERNAL.
 func FuzzGRPC(f *testing.F) {
+	testpace.Costly(f)
 	s := newSurface(f)
 	for i, m := range s.methods {
 		for caller := range callers {
@@ -145,6 +147,7 @@ func FuzzGRPC(f *testing.F) {
 // caller: the call is answered with a message of the method's or an error that is not
 // INTERNAL, and the session ends when its client has nothing more to say.
 func FuzzSession(f *testing.F) {
+	testpace.Costly(f)
 	s := newSurface(f)
 	again := &bytes.Buffer{}
 	if _, err := protodelim.MarshalTo(again, &hexrv1.Call{Id: 2, Method: hexrv1.Vault_Get_FullMethodName, Cancelled: []uint64{1, 2}}); err != nil {
@@ -251,6 +254,7 @@ func value(fd protoreflect.FieldDescriptor, depth int) protoreflect.Value {
 // FuzzHTTP sends any request line, header and body as any class of caller: the
 // answer is well formed, and says neither 500 nor anything that HTTP has not.
 func FuzzHTTP(f *testing.F) {
+	testpace.Costly(f)
 	s := newSurface(f)
 	for _, r := range []struct{ method, target, header, body string }{
 		{"GET", "/health/ready", "", ""},

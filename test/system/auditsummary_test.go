@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestSummary: an auditor sees who used what, what is new in the period, what was refused, and what nobody uses. An
 // agent that asks for any number of paths does not make the summary grow.
 func TestSummary(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const ben = "/hexr/auditor/ben"
 	d := newDrill(t, startSingleNode(t))

@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // drill is a cluster that is backed up while agents write, and restored at other addresses.
@@ -250,6 +251,7 @@ func TestBackupsOfAnotherUser(t *testing.T) {
 
 // TestBackupClockAhead: a machine whose clock is ahead of the cluster's waits between backups too. New ones would push out all others.
 func TestBackupClockAhead(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const oper = "/hexr/operator/ann"
 	clock := filepath.Join(t.TempDir(), "clock")

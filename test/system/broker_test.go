@@ -12,11 +12,13 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestBrokerInAPod checks that a broker with its own and an agent's identity serves a program that has none. When the
 // leader dies, a request is slow but succeeds.
 func TestBrokerInAPod(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const agent = "acme/my-agent"
 	c := startCluster(t)

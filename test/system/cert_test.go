@@ -12,10 +12,12 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestClusterFromCertificates follows docs/machines.md without systemd: three nodes from `hexrd cert init`, a fourth by `hexrd join`, and a renewal.
 func TestClusterFromCertificates(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	dir := t.TempDir()
 	hexrd := func(args ...string) string {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // certCluster is one node that runs in place, in the directory of `hexrd cert init`.
@@ -59,6 +60,7 @@ func advice(out, flag string) string {
 }
 
 func TestLostCertificateStaysLost(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, lost := startCertCluster(t), []string{"ann", "acme-bot", "hexrd-keysync"}
 	c.run("ann", "cert issue acme/bot", 0, "")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // cloneOfN3 pauses n3, and copies its files as a snapshot of its virtual machine would. start runs the copy.
@@ -37,6 +38,7 @@ func cloneOfN3(t *testing.T, c *testcluster.Processes) (start func(flags ...stri
 
 // TestCloneOfARunningNode: the copy exits, whether it advertises the original's address or one of its own.
 func TestCloneOfARunningNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	op := c.Client("/hexr/operator/ann")

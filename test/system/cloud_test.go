@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestCloudCommands puts roles, gets tokens, and replaces the signing key once the issuer's URL serves the
 // new one.
 func TestCloudCommands(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startSingleNode(t)
 	s := newScript(t, c.Dir)

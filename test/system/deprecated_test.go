@@ -13,10 +13,12 @@ import (
 	"github.com/hexrdev/hexrd/internal/bench"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 func TestOldClientCommands(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.StartProcesses(t, dev.Config{Nodes: 1, Program: binary(t)})
 	s := newScript(t, c.Dir)
@@ -64,6 +66,7 @@ func TestOldClientCommands(t *testing.T) {
 
 // TestOldMonitoring covers what 8f0e94c served on the admin socket, and a bench that reads it.
 func TestOldMonitoring(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	n1 := newMachine(t, ca, "n1")
@@ -94,6 +97,7 @@ func TestOldMonitoring(t *testing.T) {
 
 // TestBootstrapOnce: --bootstrap initializes a cluster in the node's name, and no second one after the disk was emptied.
 func TestBootstrapOnce(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	operator, auditor := identityFlags(ca, t.TempDir(), "/hexr/operator/ann"), identityFlags(ca, t.TempDir(), "/hexr/auditor/ben")
@@ -134,6 +138,7 @@ func TestBootstrapOnce(t *testing.T) {
 
 // TestMarkerCannotBeWritten uses a key file whose name leaves no room for the marker's suffix, which also stops root.
 func TestMarkerCannotBeWritten(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	n1 := newMachine(t, ca, "n1")

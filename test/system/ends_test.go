@@ -18,6 +18,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const handBot = "/agent/acme/bot/main"
@@ -338,6 +339,7 @@ func (b *byHand) term() uint64 {
 // TestRemovedWhileDown: nobody tells a node that was down when it was removed; it
 // finds out, and ends.
 func TestRemovedWhileDown(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	signalNodes(t, c, "KILL", "n3")

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testdisk"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const watchedKey = "acme_Zq8Lm2Xv7Rt4Kp9Wn3Yb6Hd"
@@ -121,6 +122,7 @@ func TestHideAsks(t *testing.T) {
 }
 
 func TestPutOffersToHide(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

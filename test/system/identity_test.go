@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestPodReadsItsSecret follows a process with the ID that SPIRE gives a pod. It is refused and told which rule would
 // admit it, and an operator sees the refusal. With the rule it reads its secret through each node, and another tenant's
 // pod does not. Removing the rule ends its open watch.
 func TestPodReadsItsSecret(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	s := newScript(t, c.Dir)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // importStep saves file as .env, unless it is empty, and runs a script whose output must match want. Spaces in the output are
@@ -198,6 +199,7 @@ var importStories = map[string][]importStep{
 
 // TestImport follows users through the import of their .env files. Each story has an agent of its own in one dev cluster.
 func TestImport(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

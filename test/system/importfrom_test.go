@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func importJSON(flags ...string) []string {
@@ -14,6 +15,7 @@ func importJSON(flags ...string) []string {
 }
 
 func TestImportFromChecksFirst(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s, bot, ann := newScript(t, c.Dir), tenant+"/bot", "/hexr/provisioner/"+tenant+"/ann"
@@ -46,6 +48,7 @@ func TestImportFromChecksFirst(t *testing.T) {
 }
 
 func TestImportFromResumes(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	const secrets = 500

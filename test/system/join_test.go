@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // machine is the address, files and identity of a node that a test runs with nothing but hexrd's commands.
@@ -107,6 +108,7 @@ func openInput(t *testing.T, text string) *os.File {
 // after the leader was killed. A program that runs meanwhile keeps using a plain and a brokered key without an error, also while its
 // broker restarts.
 func TestJoinFormsACluster(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	operator, agent := identityFlags(ca, t.TempDir(), "/hexr/operator/ann"), identityFlags(ca, t.TempDir(), "/agent/acme/bot/main")

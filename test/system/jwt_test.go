@@ -19,6 +19,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // bearer is an HTTP client with nothing but what `hexrd dev exec` sets: a token,
@@ -97,6 +98,7 @@ func (b *bearer) want(method, node, path, body string, status int, piece string)
 // deletes through every node of a dev cluster; the token ends with its key; no
 // file and no log of the nodes has one.
 func TestJWTSVIDs(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t, "--log-level", "debug")
 	dir := c.Dir
@@ -174,6 +176,7 @@ func TestJWTSVIDs(t *testing.T) {
 
 // TestJWTBundleFile: nodes without a Workload API verify JWT-SVIDs with the keys in a file.
 func TestJWTBundleFile(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	bundle, err := ca.JWTBundle()

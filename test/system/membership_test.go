@@ -17,6 +17,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func memberOf(t *testing.T, c *client.Client, id string) *hexrv1.Member {
@@ -35,6 +36,7 @@ func memberOf(t *testing.T, c *client.Client, id string) *hexrv1.Member {
 
 // TestMembership takes a cluster through what an operator does to it.
 func TestMembership(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	dir := c.Dir
@@ -169,6 +171,7 @@ func TestAddressChange(t *testing.T) {
 
 // TestJoinIsRefused tries to join without what it takes.
 func TestJoinIsRefused(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	op := c.Client("/hexr/operator/ann")
@@ -227,6 +230,7 @@ func TestJoinIsRefused(t *testing.T) {
 }
 
 func TestConfigurationFile(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(yaml string, env ...string) string {
@@ -262,6 +266,7 @@ func TestConfigurationFile(t *testing.T) {
 
 // TestCommandLine runs verbs as a script would, and reads their JSON.
 func TestCommandLine(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startSingleNode(t)
 	dir := c.Dir

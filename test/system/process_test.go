@@ -16,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testdisk"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -187,6 +188,7 @@ func (n *lonely) modes() {
 // TestSignalsTellNothing sends the signals at which the Go runtime would print words of memory. The node must print
 // only stacks, and leave no core file.
 func TestSignalsTellNothing(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGABRT, syscall.SIGQUIT, syscall.SIGSEGV} {
 		t.Run(sig.String(), func(t *testing.T) {

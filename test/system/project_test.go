@@ -1,8 +1,13 @@
 package system
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
+)
 
 func TestProjectsAreLinkedAndForgotten(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	runSteps(t, newLaptop(t), []projectStep{
 		{"shop", "hexrd project list; hexrd project link dev/shop || hexrd project forget || echo $?; ls ~", "no projects.*\n3\nshop\n$"},
@@ -23,6 +28,7 @@ func TestProjectsAreLinkedAndForgotten(t *testing.T) {
 
 // TestDeclaredAgentsGetAProject also checks that such a project gives nothing to other directories, and takes nothing from them.
 func TestDeclaredAgentsGetAProject(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const declare = `declared() { echo "@hexr_agent('$1', 'dev')" >a.py; shift; hexrd run "$@" sh -c 'echo "[$DB]"' a.py; }; `
 	runSteps(t, newLaptop(t), []projectStep{
@@ -47,6 +53,7 @@ func TestDeclaredAgentsGetAProject(t *testing.T) {
 }
 
 func TestProjectRoles(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	// The environment has main's own secret only if the program has no other role.
 	const own = ` sh -c 'echo "[$OWN]"'`

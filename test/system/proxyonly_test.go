@@ -1,8 +1,13 @@
 package system
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
+)
 
 func TestProxyOnly(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const (
 		mode        = ` sh -c 'echo "${HTTPS_PROXY:+proxy}/${OPENAI_BASE_URL+base}${OPENAI_API_BASE+s}"'`
@@ -42,6 +47,7 @@ func TestProxyOnly(t *testing.T) {
 }
 
 func TestMoreSpecificFileIsNotSilentlyOverridden(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const (
 		show  = ` sh -c 'echo "[$DB_PASSWORD]"'`

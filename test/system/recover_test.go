@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // recoverN1 runs `hexrd recover` on the directory of n1, with that node's identity.
@@ -191,6 +192,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 // TestRecoverWhileItRuns loses two of three disks while the third node keeps running, like a pod that nobody can stop.
 // The node must release its files for `hexrd recover`, and then lead.
 func TestRecoverWhileItRuns(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startCluster(t)
 	ctx, agent := t.Context(), c.Client("acme/bot")

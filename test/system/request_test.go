@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRequestCommands: an agent asks, a provisioner answers, and no terminal obeys what the agent wrote.
 func TestRequestCommands(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startSingleNode(t)
 	s := newScript(t, c.Dir)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // runRewriteSteps is runSteps in a hideHome. `rewrite FLAGS` imports .env, and `overriding SCRIPT` loads it over hexrd's variables.
@@ -25,6 +26,7 @@ func runRewriteSteps(t *testing.T, steps []projectStep) {
 const rewrittenKey = `OPENAI_API_KEY=\S*[0-9a-f]{32}hexr~OPENAI_API_KEY\n`
 
 func TestRewriteSurvivesAKill(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	var steps []projectStep
 	for point, check := range map[string]string{
@@ -41,6 +43,7 @@ func TestRewriteSurvivesAKill(t *testing.T) {
 }
 
 func TestRewrittenFileStaysInUse(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const follow = "hexrd run true 2>said; cat said; eval \"$(grep warning said | cut -d'`' -f2)\"; "
 	runRewriteSteps(t, []projectStep{

@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRotationUnderKills: rotators are killed at any point, and nodes all the
@@ -163,6 +164,7 @@ func checkOneCurrent(t *testing.T, c *testcluster.Processes, cl *client.Client, 
 
 // TestWatchAndRotateCommands runs the verbs as a script would.
 func TestWatchAndRotateCommands(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startSingleNode(t)
 	const bot = "acme/bot"
@@ -264,6 +266,7 @@ func TestRotateStoresTheGivenValue(t *testing.T) {
 
 // TestInterruptedTestKeepsTheValue: the command may have set the password before it was stopped, and nothing else has that.
 func TestInterruptedTestKeepsTheValue(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s, bot := newScript(t, c.Dir), tenant+"/bot"

@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRunWithCloudRoles: a program finds a token for each of its cloud roles, and doesn't start if it can't have one.
 func TestRunWithCloudRoles(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s := newScript(t, c.Dir)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // Every key contains "-real-".
@@ -41,6 +42,7 @@ api.acme.example X-Key: ac-real-acme-1234
 // TestADayInAProject runs a new user's first six commands, with the keys of six services. The program can read none of them,
 // and each service receives its own. The services are HTTPS stand-ins on loopback.
 func TestADayInAProject(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home, received := t.TempDir(), &testcluster.Buffer{}
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRunServesDescendants starts a server in the background, which makes its call only after the program has exited and its
 // standard error is closed.
 func TestRunServesDescendants(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRunWithoutConfiguration checks that `hexrd run` alone gives a program a cluster, the identity that it declares,
@@ -80,6 +81,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 // TestImportsKeepTheRoute: whatever is imported later, requests go where the agent's variables say. Neither a gateway's key
 // nor prompts for a local model reach OpenAI.
 func TestImportsKeepTheRoute(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
@@ -199,6 +201,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 // TestDevClusterStartsOnce: several terminals share the cluster that one of them starts, and one whose nodes have ended
 // is started again.
 func TestDevClusterStartsOnce(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	var terminals errgroup.Group
@@ -223,6 +226,7 @@ func TestDevClusterStartsOnce(t *testing.T) {
 
 // TestDevClusterKeepsNoLock: `flock FILE hexrd run` starts the cluster, and the lock is free once the command has ended.
 func TestDevClusterKeepsNoLock(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	lock, err := os.Create(filepath.Join(home, "lock"))

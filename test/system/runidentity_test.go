@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // whoseSecrets prints the secret that `hexrd run` read and the one that the program reads itself. Then it uses a brokered key.
@@ -55,6 +56,7 @@ func startIdentities(t *testing.T, home string, received io.Writer) string {
 
 // TestOneIdentity offers hexrd the agents a and b in several ways. In each case a must win, for everything that the command does.
 func TestOneIdentity(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home, received := t.TempDir(), &testcluster.Buffer{}
 	prelude := startIdentities(t, home, received)

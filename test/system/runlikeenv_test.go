@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // likeEnv are bash scripts in which $RUN is `env` or `hexrd run --`. The named pipe `ready` orders their steps. A line "^C" or
@@ -48,6 +49,7 @@ var likeEnv = []struct{ name, script, want string }{
 
 // TestRunIsLikeEnv compares `hexrd run` with env(1). The agent has a brokered key, so the sidecar stays for each program.
 func TestRunIsLikeEnv(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s, agent := newScript(t, c.Dir), tenant+"/a"

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // projectStep is a shell script that runs in a directory below the user's home. want is a regular expression for its output.
@@ -28,6 +30,7 @@ func runSteps(t *testing.T, home string, steps []projectStep) {
 
 // TestProjectsAreRemembered checks which agent each directory gets.
 func TestProjectsAreRemembered(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
@@ -68,6 +71,7 @@ func TestProjectsAreRemembered(t *testing.T) {
 
 // TestCommandsInAProject checks that each command gets the identity that it needs, and that a program gets only the agent's.
 func TestCommandsInAProject(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

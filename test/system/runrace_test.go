@@ -11,10 +11,12 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestDevStartRace: in `hexrd dev & hexrd dev exec ...`, whichever command loses the directory uses the other's cluster.
 func TestDevStartRace(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for name, devLoses := range map[string]bool{"at once": false, "hexrd dev loses": true} {
 		t.Run(name, func(t *testing.T) {

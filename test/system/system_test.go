@@ -21,6 +21,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // count returns how many operations a test makes: few, unless HEXRD_OPERATIONS says otherwise.
@@ -283,6 +284,7 @@ func checkNothingReadable(t *testing.T, dir string) {
 
 // TestDevClusterOutlivesItsProgram: pip puts the program into a project's venv, and people delete those.
 func TestDevClusterOutlivesItsProgram(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "hexrd")
 	if err := os.Symlink(binary(t), program); err != nil {

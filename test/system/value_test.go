@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestScriptsLoseNoValue: a pipe that stays empty replaces no key, and JSON changes no byte of one.
 func TestScriptsLoseNoValue(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s, bot := newScript(t, c.Dir), tenant+"/bot"

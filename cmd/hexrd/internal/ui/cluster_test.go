@@ -10,11 +10,13 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestNonVoterIsNotPartOfTheQuorum: n2 joins with an address where nothing listens, so it never gets a vote. The only
 // voter keeps serving, and the page shows a warning, not an outage. That also holds for viewers who may not list members.
 func TestNonVoterIsNotPartOfTheQuorum(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	c.Add("n2").Advertise = testcluster.FreeAddress(t)
@@ -46,6 +48,7 @@ func TestPageWithAStuckVoter(t *testing.T) {
 
 // TestPageAsVotersFail: one voter of three may fail, and the second one costs the quorum.
 func TestPageAsVotersFail(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	s := open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/auditor/ben", time.Hour)}})

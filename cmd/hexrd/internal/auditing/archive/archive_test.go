@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // stage is a cluster of one node, whose audit grows when it is told to.
@@ -306,6 +307,7 @@ func TestOtherFilesStay(t *testing.T) {
 
 // TestOtherHistory: an archive takes no rows of another cluster.
 func TestOtherHistory(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	one, other, dir := start(t), start(t), t.TempDir()
 	one.write(dir)

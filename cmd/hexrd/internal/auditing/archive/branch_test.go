@@ -12,11 +12,13 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRecoveredCluster: a cluster is recovered without rows that an archive has. The archive refuses to go on, and a new
 // one begins with it: it has what the cluster has, sealed for the same reader.
 func TestRecoveredCluster(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, old, next := start(t), t.TempDir(), t.TempDir()
 	reader, err := age.GenerateX25519Identity()

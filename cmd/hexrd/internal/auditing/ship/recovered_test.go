@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // leaves is a receiver that knows rows by their hashes.
@@ -35,6 +36,7 @@ func (l *leaves) has(size uint64) bool {
 // TestRecoveredCluster: a cluster is recovered without rows that were sent already, and others get their indexes. The
 // receiver gets those, too.
 func TestRecoveredCluster(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, got := start(t), &leaves{all: map[string]bool{}}
 	s.RecoverWithout("n1", func() { s.ship(got, got.has) })

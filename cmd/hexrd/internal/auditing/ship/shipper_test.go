@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -113,6 +114,7 @@ func (s *stage) ship(to Receiver, has func(uint64) bool) {
 
 // TestNothingIsMissed: a receiver that fails for a while, and a shipper that is started again, miss no row.
 func TestNothingIsMissed(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for name, listen := range map[string]func(*testing.T, *arrivals) Receiver{"syslog": listenTCP, "syslog over TLS": listenTLS, "otlp": listenOTLP} {
 		t.Run(name, func(t *testing.T) {

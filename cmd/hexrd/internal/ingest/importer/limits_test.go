@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func numbered(format string, n int) string {
@@ -18,6 +20,7 @@ func numbered(format string, n int) string {
 }
 
 func TestCostlyInputIsRefused(t *testing.T) {
+	testpace.Costly(t)
 	zeros := `{"a":[` + strings.Repeat("0,", maxJSONTokens) + "0]}"
 	list := "[" + strings.Repeat("0,", 20_000) + "0]"
 	for _, text := range []string{zeros, "[" + strings.Repeat(list+",", 50) + "0]", "[" + strings.Repeat(`{"SecretString": "`+list+`"},`, 50) + "0]"} {
@@ -41,6 +44,7 @@ func TestCostlyInputIsRefused(t *testing.T) {
 }
 
 func TestLargeExportIsRead(t *testing.T) {
+	testpace.Costly(t)
 	const item = `- apiVersion: v1
   data: {password: eA==, user: eA==}
   kind: Secret
@@ -61,6 +65,7 @@ func TestLargeExportIsRead(t *testing.T) {
 }
 
 func TestHugeValueIsNotCopied(t *testing.T) {
+	testpace.Costly(t)
 	huge := strings.Repeat("A", maxEncoded+4)
 	for _, c := range []struct {
 		read   func(io.Reader) ([]Entry, error)
@@ -88,6 +93,7 @@ func TestHugeValueIsNotCopied(t *testing.T) {
 }
 
 func TestHugeValueLeavesTheRestOfAManifest(t *testing.T) {
+	testpace.Costly(t)
 	huge := strings.Repeat("Az9+", 6<<20) + "AA=="
 	for _, text := range []string{
 		`{"kind": "Secret", "metadata": {"name": "s"}, "data": {"a": "*", "b": "b2s="}}`,

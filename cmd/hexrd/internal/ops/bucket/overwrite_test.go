@@ -14,9 +14,12 @@ import (
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/driver"
 	"gocloud.dev/gcerrors"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestUploadReplacesNothing(t *testing.T) {
+	testpace.Costly(t)
 	open := func(place string) *Folder {
 		f, err := OpenFolder(t.Context(), place)
 		if err != nil {
@@ -46,6 +49,7 @@ func TestUploadReplacesNothing(t *testing.T) {
 
 // TestMultipartUploadIsConditional: S3 checks the condition in the request that completes the upload.
 func TestMultipartUploadIsConditional(t *testing.T) {
+	testpace.Costly(t)
 	var conditional atomic.Bool
 	f := startS3(t, func(r *http.Request) bool {
 		if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") {

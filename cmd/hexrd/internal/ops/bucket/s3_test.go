@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // startS3 opens an empty bucket, whose server answers 403 unless allow returns true.
@@ -38,6 +40,7 @@ func startS3(t *testing.T, allow func(*http.Request) bool) *Folder {
 }
 
 func TestBrokenUploadLeavesNoParts(t *testing.T) {
+	testpace.Costly(t)
 	data := make([]byte, 24<<20)
 	for name, c := range map[string]struct {
 		signal  bool   // arrives during the first part
@@ -77,6 +80,7 @@ func TestBrokenUploadLeavesNoParts(t *testing.T) {
 }
 
 func TestPartsAllowLargeBackups(t *testing.T) {
+	testpace.Costly(t)
 	var first atomic.Int64
 	f := startS3(t, func(r *http.Request) bool {
 		if r.URL.Query().Get("partNumber") == "1" {

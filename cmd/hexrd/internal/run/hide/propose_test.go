@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/websocket"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -112,6 +113,7 @@ func TestPlaceholderAtABoundHost(t *testing.T) {
 }
 
 func TestRequestToABaseURL(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	w := watchValue(t)
 	w.send(w.trusting, "a.test/"+bearer)

@@ -23,6 +23,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // scenario runs an interpreter with the hooks. The probes in testdata ask the front to answer itself, so it dials no host.
@@ -64,6 +65,7 @@ func TestPython(t *testing.T) {
 }
 
 func TestNode(t *testing.T) {
+	testpace.Costly(t)
 	ownCAs := func(s *stage) { s.env["NODE_EXTRA_CA_CERTS"] = s.env["PEM"] }
 	preload := func(text string) func(*stage) {
 		return func(s *stage) { s.env[nodeEnv] = "--require " + s.write("first.cjs", text) }
