@@ -72,7 +72,7 @@ $(TOOLS)/go/%:
 	GOBIN=$(@D) $(GO) install $(*D)
 
 # Coding agents expect ripgrep beside Node.
-NODE := $(TOOLS)/node
+NODE := $(TOOLS)/node24
 $(NODE)/installed:
 	rm -rf $(@D)
 	micromamba create -y -q -p $(@D) -c conda-forge nodejs=24.16 ripgrep
