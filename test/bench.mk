@@ -11,8 +11,8 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
 
 .PHONY: bench-release
-bench-release: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure gets and puts beside those of 0.3.0, into docs/performance.md
-	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-release.json
+bench-release: $(TOOLS)/releases/348aa9b0/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.4.0's; a release needs ratios of at least 0.95
+	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release.json $(FLAGS)
 
 .PHONY: bench-etcd
 bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
@@ -20,12 +20,12 @@ bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-broker
-bench-broker: $(TOOLS)/releases/4249669b/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.3.0, into docs/performance.md
-	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
+bench-broker: bench-tables ## Measure brokered requests beside direct ones, into docs/performance.md
+	$(TOOLS)/bench-tables broker --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
 
 .PHONY: bench-start
-bench-start: $(TOOLS)/releases/4249669b/hexrd $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside 0.3.0 and dotenv run, into docs/performance.md
-	$(TOOLS)/bench-tables start --released $< --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-start.json
+bench-start: $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside dotenv run, into docs/performance.md
+	$(TOOLS)/bench-tables start --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-start.json
 
 .PHONY: bench-failover
 bench-failover: FAILOVERS ?= 100

@@ -30,15 +30,14 @@ var payload = bytes.Repeat([]byte("word, 1 "), valueSize/8)
 
 func newBrokerCommand() *cobra.Command {
 	var (
-		o        options
-		released string
-		nodes    int
+		o     options
+		nodes int
 	)
 	cmd := &cobra.Command{
-		Use: "broker", Short: "Measure requests under hexrd run --proxy beside direct ones, and beside a release", Args: cobra.NoArgs,
+		Use: "broker", Short: "Measure requests under hexrd run --proxy beside direct ones", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r := &run{duration: o.duration, rounds: o.rounds, seen: map[string][]float64{}}
-			if err := r.measureBrokers(cmd.Context(), o.hexrd, released, nodes); err != nil {
+			if err := r.measureBrokers(cmd.Context(), o.hexrd, nodes); err != nil {
 				return err
 			}
 			return o.write(report{section: "broker", rows: r.brokerRows(), text: fmt.Sprintf(
@@ -47,7 +46,6 @@ func newBrokerCommand() *cobra.Command {
 	}
 	o.add(cmd, 1500*time.Millisecond)
 	o.addRounds(cmd)
-	cmd.Flags().StringVar(&released, "released", "bin/releases/4249669b/hexrd", "hexrd 0.3.0")
 	cmd.Flags().IntVar(&nodes, "nodes", 1, "of each dev cluster")
 	return cmd
 }
@@ -80,7 +78,7 @@ func serveSite(ctx context.Context, serve func(http.Handler, ...string) (*dev.Se
 	return site{host, relay, service.Certificate}, func() { endRelay(); _ = service.Close() }, nil
 }
 
-func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes int) (err error) {
+func (r *run) measureBrokers(ctx context.Context, hexrd string, nodes int) (err error) {
 	near, endNear, err := serveSite(ctx, dev.ServeHTTPS, nearHost, 0)
 	if err != nil {
 		return err
@@ -96,10 +94,10 @@ func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes 
 		return err
 	}
 	defer endHTTP1()
-	current, old := &laptop{hexrd: hexrd}, &laptop{hexrd: released}
+	current := &laptop{hexrd: hexrd}
 	tuned := &laptop{hexrd: hexrd, env: []string{"HEXRD_MAX_SPARES=64"}}
-	defer func() { err = errors.Join(err, current.close(ctx), tuned.close(ctx), old.close(ctx)) }()
-	if err := errors.Join(current.start(ctx, nodes, near, far, http1), tuned.start(ctx, nodes, http1), old.start(ctx, nodes, near, far, http1)); err != nil {
+	defer func() { err = errors.Join(err, current.close(ctx), tuned.close(ctx)) }()
+	if err := errors.Join(current.start(ctx, nodes, near, far, http1), tuned.start(ctx, nodes, http1)); err != nil {
 		return err
 	}
 	steps := []step{
@@ -108,7 +106,7 @@ func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes 
 	for _, callers := range []int{1, 16} {
 		steps = append(steps,
 			r.call("direct", far.direct(), farHost, callers), r.call("far", current.route, farHost, callers),
-			r.call("released", old.route, nearHost, callers), r.call("near", current.route, nearHost, callers))
+			r.call("near", current.route, nearHost, callers))
 	}
 	for range r.rounds {
 		for _, measure := range steps {
@@ -127,8 +125,8 @@ func (r *run) brokerRows() []row {
 		r.micros("p50 at 40 ms, 16 callers", "far 16 p50").against("direct", r.ratios("far 16 p50", "direct 16 p50")...).atMost(1.1),
 		r.micros("p50 at 40 ms, 16 callers, HTTP/1.1 service", "http1 16 p50").against("direct", r.ratios("http1 16 p50", "direct http1 16 p50")...),
 		r.micros("the same with `--max-spares 64`", "spares 16 p50").against("direct", r.ratios("spares 16 p50", "direct http1 16 p50")...).atMost(1.25),
-		r.rate("no delay, 1 caller", "near 1").against("0.3.0", r.ratios("near 1", "released 1")...).atLeast(1.25),
-		r.rate("no delay, 16 callers", "near 16").against("0.3.0", r.ratios("near 16", "released 16")...).atLeast(1.25),
+		r.rate("no delay, 1 caller", "near 1"),
+		r.rate("no delay, 16 callers", "near 16"),
 		row{Name: "client errors", Value: float64(r.errors)}.atMost(0),
 	}
 }

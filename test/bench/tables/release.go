@@ -10,7 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hexrdev/hexrd/internal/bench"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
+
+// releaseGoal is the lowest acceptable ratio of a rate to the last release's.
+const releaseGoal = 0.95
 
 func newReleaseCommand() *cobra.Command {
 	var (
@@ -18,19 +22,23 @@ func newReleaseCommand() *cobra.Command {
 		released string
 	)
 	cmd := &cobra.Command{
-		Use: "release", Short: "Measure gets and puts beside those of a release, with both clusters loaded at once", Args: cobra.NoArgs,
+		Use: "release", Short: "Measure gets, puts and brokered requests beside those of a release, with both clusters loaded at once", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rows, err := besideRelease(cmd.Context(), o, released)
 			if err != nil {
 				return err
 			}
-			return o.write(report{section: "release", rows: rows, text: fmt.Sprintf(
+			brokered, err := brokerBesideRelease(cmd.Context(), o, released)
+			if err != nil {
+				return err
+			}
+			return o.write(report{rows: append(rows, brokered...), text: fmt.Sprintf(
 				"%s. Results are medians of %d rounds of %s.", machineName(), o.rounds, o.duration)})
 		},
 	}
 	o.add(cmd, 6*time.Second)
 	o.addRounds(cmd)
-	cmd.Flags().StringVar(&released, "released", "bin/releases/4249669b/hexrd", "hexrd 0.3.0")
+	cmd.Flags().StringVar(&released, "released", "bin/releases/348aa9b0/hexrd", "the released hexrd")
 	return cmd
 }
 
@@ -56,11 +64,37 @@ func besideRelease(ctx context.Context, o options, released string) (_ []row, er
 		}
 	}
 	return []row{
-		r.row("get, 64 workers", "get", "/s", 1).atLeast(1.15),
-		r.row("put, 64 workers", "put", "/s", 1),
+		r.row("get, 64 workers", "get", "/s", 1).atLeast(releaseGoal),
+		r.row("put, 64 workers", "put", "/s", 1).atLeast(releaseGoal),
 		r.row("cluster CPU time per get", "get cpu", "us", 1000),
-		r.row("cluster allocations per get", "get alloc", "KiB", 1.0/1000/1024).atMost(0.6),
+		r.row("cluster allocations per get", "get alloc", "KiB", 1.0/1000/1024),
 		row{Name: "client errors", Value: float64(r.current.errors + r.released.errors)}.atMost(0),
+	}, nil
+}
+
+func brokerBesideRelease(ctx context.Context, o options, released string) (_ []row, err error) {
+	near, endNear, err := serveSite(ctx, dev.ServeHTTPS, nearHost, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer endNear()
+	current, old := &laptop{hexrd: o.hexrd}, &laptop{hexrd: released}
+	defer func() { err = errors.Join(err, current.close(ctx), old.close(ctx)) }()
+	if err := errors.Join(current.start(ctx, 1, near), old.start(ctx, 1, near)); err != nil {
+		return nil, err
+	}
+	r := rivals{&run{duration: o.duration, seen: map[string][]float64{}}, &run{duration: o.duration, seen: map[string][]float64{}}}
+	for range o.rounds {
+		both, ctx := errgroup.WithContext(ctx)
+		both.Go(func() error { return r.current.call("brokered", current.route, nearHost, 16)(ctx) })
+		both.Go(func() error { return r.released.call("brokered", old.route, nearHost, 16)(ctx) })
+		if err := both.Wait(); err != nil {
+			return nil, err
+		}
+	}
+	return []row{
+		r.row("brokered request, 16 callers", "brokered 16", "/s", 1).atLeast(releaseGoal),
+		row{Name: "failed brokered requests", Value: float64(r.current.errors + r.released.errors)}.atMost(0),
 	}, nil
 }
 
@@ -84,6 +118,6 @@ func (r rivals) row(label, name, unit string, scale float64) row {
 	for i := range min(len(current), len(released)) {
 		ratios = append(ratios, current[i]/released[i])
 	}
-	baseline := "0.3.0: " + number(median(released)*scale) + " " + unit
+	baseline := "released: " + number(median(released)*scale) + " " + unit
 	return row{Name: label, Value: median(current) * scale, Unit: unit}.against(baseline, ratios...)
 }

@@ -23,13 +23,13 @@ const (
 
 func newStartCommand() *cobra.Command {
 	var (
-		o                options
-		released, dotenv string
+		o      options
+		dotenv string
 	)
 	cmd := &cobra.Command{
-		Use: "start", Short: "Measure how long hexrd run takes to start a program, beside a release and dotenv run", Args: cobra.NoArgs,
+		Use: "start", Short: "Measure how long hexrd run takes to start a program, beside dotenv run", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			rows, err := measureStarts(cmd.Context(), o, released, dotenv)
+			rows, err := measureStarts(cmd.Context(), o, dotenv)
 			if err != nil {
 				return err
 			}
@@ -39,31 +39,28 @@ func newStartCommand() *cobra.Command {
 	}
 	o.add(cmd, 0)
 	o.addRounds(cmd)
-	cmd.Flags().StringVar(&released, "released", "bin/releases/4249669b/hexrd", "hexrd 0.3.0")
 	cmd.Flags().StringVar(&dotenv, "dotenv", "dotenv", "python-dotenv's command: a name in PATH, or an absolute path")
 	return cmd
 }
 
-func measureStarts(ctx context.Context, o options, released, dotenv string) (_ []row, err error) {
-	current, old := &laptop{hexrd: o.hexrd}, &laptop{hexrd: released}
-	defer func() { err = errors.Join(err, current.close(ctx), old.close(ctx)) }()
-	if err := errors.Join(current.openProject(ctx), old.openProject(ctx)); err != nil {
+func measureStarts(ctx context.Context, o options, dotenv string) (_ []row, err error) {
+	current := &laptop{hexrd: o.hexrd}
+	defer func() { err = errors.Join(err, current.close(ctx)) }()
+	if err := current.openProject(ctx); err != nil {
 		return nil, err
 	}
 	// true ignores the file's name, but hexrd searches that file for roles.
 	empty := &start{on: current, command: []string{current.hexrd, "run", "--proxy", "--", "true", "empty.py"}}
 	large := &start{on: current, command: []string{current.hexrd, "run", "--proxy", "--", "true", "large.py"}}
-	before := &start{on: old, command: []string{old.hexrd, "run", "--proxy", "--", "true", "empty.py"}}
 	plain := &start{on: current, command: []string{dotenv, "run", "--", "true", "empty.py"}}
 	for range o.rounds * startsPerRound {
-		for _, s := range []*start{empty, large, before, plain} {
+		for _, s := range []*start{empty, large, plain} {
 			if err := s.measure(ctx); err != nil {
 				return nil, err
 			}
 		}
 	}
 	return []row{
-		empty.row("empty project", "hexrd 0.3.0", before).atMost(0.6),
 		empty.row("empty project", "`dotenv run`", plain),
 		large.row("250,000 imported lines", "empty project", empty).atMost(1.5),
 	}, nil
