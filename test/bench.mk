@@ -14,6 +14,13 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 bench-release: $(TOOLS)/releases/348aa9b0/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.4.0's; a release needs ratios of at least 0.95
 	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release.json $(FLAGS)
 
+.PHONY: bench-vault
+bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into docs/performance.md and its chart (needs Linux and micromamba)
+	$(ISOLATED) $(TOOLS)/bench-tables vault --vault $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-vault.json $(FLAGS)
+
+$(TOOLS)/vault-server/bin/vault:
+	micromamba create -y -q -p $(TOOLS)/vault-server -c conda-forge vault=2.0.1
+
 .PHONY: bench-etcd
 bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3

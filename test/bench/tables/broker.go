@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -108,15 +107,7 @@ func (r *run) measureBrokers(ctx context.Context, hexrd string, nodes int) (err 
 			r.call("direct", far.direct(), farHost, callers), r.call("far", current.route, farHost, callers),
 			r.call("near", current.route, nearHost, callers))
 	}
-	for range r.rounds {
-		for _, measure := range steps {
-			if err := measure(ctx); err != nil {
-				return err
-			}
-		}
-		slices.Reverse(steps)
-	}
-	return nil
+	return r.alternate(ctx, steps...)
 }
 
 func (r *run) brokerRows() []row {
@@ -133,15 +124,7 @@ func (r *run) brokerRows() []row {
 
 // call measures requests to a host, and keeps the result as "NAME CALLERS".
 func (r *run) call(name string, via route, host string, callers int) step {
-	return func(ctx context.Context) error {
-		load := bench.Load{Workers: callers, Duration: r.duration, WarmUp: warmUp / 2}
-		rate, err := load.Drive(ctx, func(ctx context.Context, _ int) error { return via.post(ctx, host, payload) })
-		for _, n := range rate.Errors {
-			r.errors += n
-		}
-		r.keep(fmt.Sprint(name, " ", callers), rate)
-		return err
-	}
+	return r.drive(fmt.Sprint(name, " ", callers), callers, func(ctx context.Context, _ int) error { return via.post(ctx, host, payload) })
 }
 
 func (via route) post(ctx context.Context, host string, sent []byte) error {

@@ -1,6 +1,5 @@
 // Command tables measures the tables of docs/performance.md, each on a cluster of its own,
-// beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd`, `make bench-broker`,
-// `make bench-release`, `make bench-start`, `make bench-failover`, `make bench-catchup` and `make bench-growth` run it.
+// beside Vault, etcd or what the machine can do at most. The targets in test/bench.mk run it.
 package main
 
 import (
@@ -23,7 +22,7 @@ func main() {
 	defer stop()
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
-		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newCatchUpCommand())
+		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newCatchUpCommand(), newVaultCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,6 +79,7 @@ type report struct {
 	commit  string
 	text    string // a sentence on how it was run
 	rows    []row
+	chart   chart // shown above the table; may be nil
 	// onlyRatios leaves the results to the JSON, because another table of the page has them for the same loads.
 	onlyRatios bool
 }
@@ -104,7 +106,14 @@ func (r report) writePage(file string) error {
 	if !ok1 || !ok2 {
 		return fmt.Errorf("%s has no section between %q and %q", file, strings.TrimSpace(begin), strings.TrimSpace(end))
 	}
-	return os.WriteFile(file, []byte(before+begin+r.markdown()+end+after), reportMode)
+	section := r.markdown()
+	if r.chart != nil {
+		if err := os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), r.chart.svg(), reportMode); err != nil {
+			return err
+		}
+		section = fmt.Sprintf("![%s](%s)\n\n%s", chartTitle, chartFile, section)
+	}
+	return os.WriteFile(file, []byte(before+begin+section+end+after), reportMode)
 }
 
 // markdown is the report as a table. Goals are for developers, so only the JSON has them.

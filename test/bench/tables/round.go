@@ -37,6 +37,31 @@ func (r *standard) round(ctx context.Context, reversed bool) error {
 // step is one measurement of a round.
 type step func(ctx context.Context) error
 
+// alternate takes the measurements in every round, and reverses their order from one round to the next.
+func (r *run) alternate(ctx context.Context, steps ...step) error {
+	for range r.rounds {
+		for _, measure := range steps {
+			if err := measure(ctx); err != nil {
+				return err
+			}
+		}
+		slices.Reverse(steps)
+	}
+	return nil
+}
+
+// drive measures callers that repeat op, and keeps the result under a name.
+func (r *run) drive(name string, callers int, op func(ctx context.Context, caller int) error) step {
+	return func(ctx context.Context) error {
+		rate, err := bench.Load{Workers: callers, Duration: r.duration, WarmUp: warmUp / 2}.Drive(ctx, op)
+		for _, n := range rate.Errors {
+			r.errors += n
+		}
+		r.keep(name, rate)
+		return err
+	}
+}
+
 func (r *standard) echo(workers int) step {
 	return func(ctx context.Context) error {
 		rate, err := r.machine.echo(ctx, r.config(bench.Get, workers, bench.All))
