@@ -1,9 +1,10 @@
 SLOW += test-machines
 
 .PHONY: test-machines
-test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md on five containers with systemd and sshd
+test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md and docs/assistants.md on containers with systemd and sshd
 	@[ $$(id -u) = 0 ] || { echo "$@ cannot run: its containers need root"; exit 1; }
-	command -v systemd-nspawn && command -v ssh || { apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container openssh-client; }
+	command -v systemd-nspawn && command -v ssh && dpkg -s dbus libpam-systemd >/dev/null || \
+		{ apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container openssh-client dbus libpam-systemd; }
 	PATH=$(TOOLS):$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness SSHD=$(TOOLS)/sshd \
 		$(BOUND) unshare --net --mount --pid --fork --mount-proc $(VENV)/bin/python $(PYTEST) -xq test/machines
 
