@@ -16,8 +16,8 @@ var (
 	longWord = lazyregexp.New(`[\w-]{20,}`)
 	mixed    = lazyregexp.New(`[[:alnum:]]{20}|-[[:xdigit:]]{12}|[a-z].*[A-Z]|[A-Z].*[a-z]`)
 	random   = lazyregexp.New(`(\d[[:alpha:]].*){2}`)
-	// The names of hosts and MCP tools can include an account's number or a UUID.
-	hostOrTool = lazyregexp.New(`://[\w.-]+|\b([a-z\d-]+\.){2,}[a-z]+([:/)\s]|$)|^mcp_[\w-]+`)
+	// The names of hosts, indexes and MCP tools can include an account's number or a UUID. Other schemes, such as slack://, put a token first.
+	hostOrTool = lazyregexp.New(`(https?://|\b[a-z\d-]+\.)([a-z\d-]+\.)+[a-z]+([:/)\s]|$)|^[a-z-]+-\d{12}$|^mcp_[\w-]+`)
 	onlyName   = lazyregexp.New(`^[\w.*-]+$`)
 )
 
@@ -42,8 +42,8 @@ func keylikeWords(text string) []string {
 // at least its host, so the public one does not take its place.
 func Clean(text string) (_ string, ok bool) {
 	text = withoutLogins(text, false)
-	if indexURL.MatchString(text) && mayHoldCredential(text) {
-		text = urlPath().ReplaceAllString(text, "$1/")
+	if indexURL.MatchString(text) {
+		text = withoutKeysInPaths(text)
 	}
 	return text, !mayHoldCredential(text)
 }

@@ -40,8 +40,12 @@ func (s *Selection) selectIn(parent []string, all Settings) Settings {
 		listed, leadsOn := s.match(s.Rules+" "+s.Choices, path, value)
 		foreign, _ := s.match(s.Foreign, path, value)
 		inServers := s.Servers != "" && path[0] == s.Servers
+		isServer := inServers && len(path) == 2
+		if isServer && table["enabled"] == false { // it needs no env, and a profile's entry must still turn the server off
+			maps.DeleteFunc(table, func(key string, _ any) bool { return !slices.Contains(strings.Fields(serverFields), key) })
+		}
 		switch {
-		case inServers && len(path) == 2 && isPlainServer(table):
+		case isServer && isPlainServer(table):
 			kept[key] = value
 		case listed:
 			if value = s.clean(path, value); value != nil {

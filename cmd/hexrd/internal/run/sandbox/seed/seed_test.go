@@ -59,6 +59,13 @@ func TestNoCredentialIsCopied(t *testing.T) {
 		{".config/uv/uv.toml", "[[index]]\nurl = 'https://a.test/hunter2hunter2hunter2/simple'", "'https://a.test/'", "the login in index.url"},
 		{".claude/settings.json", `{"permissions": {"deny": ["Bash(psql postgres://admin:hunter2@a.test)", "Bash(redis-cli -u redis://hunter2@b.test)",
 			"Bash(git push https://ghp_hunter2hunter2hunter2@c.test)"]}}`, "//a.test //b.test //c.test", "the login in permissions.deny"},
+		{".claude/settings.json", `{"permissions": {"deny": ["Bash(curl https://hunter2%2BkL1mN3%2FtU9@a.test)", "Bash(curl https://hunter2Ab3dE5fG7@b.test)"]}}`,
+			"//a.test //b.test", "the login in permissions.deny"},
+		{".claude/settings.json", `{"permissions": {"allow": ["Read", "Bash(apprise slack://xoxb-1-hunter2hunter2hunter2/#ops)",
+			"Bash(apprise pbul://o.hunter2hunter2hunter2)", "Bash(ls s3://AKIAIOSFODNN7EXAMPLE:hunter2/x@bucket)"]}}`, "Read", "an entry of permissions.allow"},
+		{".pip/pip.conf", "[global]\nextra-index-url = https://a.test/hunter2hunter2hunter2/simple https://b.test/simple", "//a.test/ //b.test/simple",
+			"the login in global.extra-index-url"},
+		{".codex/config.toml", `mcp_servers.a = {enabled = false, env = {KEY = "hunter2"}}`, "enabled false", ""},
 	} {
 		text, omitted := apply(t, newHome(t), c.path, c.users)
 		lost := slices.ContainsFunc(strings.Fields(c.kept), func(word string) bool { return !strings.Contains(text, word) })
@@ -79,6 +86,8 @@ func TestNamesAreNoCredentials(t *testing.T) {
 			"mcp__aws__" + tool, "mcp__1a59c906-04da-521d-bda7-7f71b9f9e01c__send",
 		}},
 		{".claude/settings.json", `{"permissions": {"ask": ["NAME"]}}`, []string{"Bash(git push https://ann2@a.test:*)", "Bash(curl https://ann:$PW@a.test)"}},
+		{".claude/settings.json", `{"permissions": {"deny": ["Bash(x NAME@a.test)"]}}`, []string{"postgres://ProductionAdministrator", "redis://*"}},
+		{".config/uv/uv.toml", "[[index]]\nname = 'NAME'", []string{"acme-corp-111122223333"}},
 		{".gemini/settings.json", `{"tools": {"exclude": ["NAME"]}}`, []string{tool}},
 		{".codex/config.toml", `mcp_servers.a = {command = "x", disabled_tools = ["NAME"]}`, []string{tool}},
 		{".codex/config.toml", `mcp_servers.a = {command = "x", args = ["NAME"]}`, []string{"postgresql://reader@db.test"}},
