@@ -80,6 +80,8 @@ func TestLeaving(t *testing.T) {
 		{"shop", "echo OPENAI_API_KEY=e$key >>.env; rewrite; hexrd rollback OPENAI_API_KEY; echo f$key | hexrd put GITHUB_TOKEN", "3.env"},
 		{"shop", ask + " 2>said; cat said; ! grep -e $key -e 'now move' said", newest + ".*set by hexrd"},
 		{"shop", paste + ". ./.env; echo $ANTHROPIC_API_KEY $OPENAI_API_KEY $OPENAI_BASE_URL", "^b" + watchedKey + " d" + watchedKey + " https://api.openai.com/v1\n$"},
+		{"slip", `write OPENAI_API_KEY=g$key; rewrite; write "OPENAI_API_KEY=h${key}hexr~OPENAI_API_KEY"; rewrite; grep -l h$key ~/state/hexrd-originals/*/*
+			rm -r ~/state/hexrd-originals/slip-*`, `/2.env\n$`},
 		{"shop", "hexrd dev stop;" + forget, newest + `.*\(ANTHROPIC_API_KEY, an old OPENAI_API_KEY, an old GITHUB_TOKEN\).*1.env.*\(OPENAI_API_KEY\).*2.env.*\(an old OPENAI_API_KEY\).*3.env`},
 		{"shop", remove + "echo left: $(ls -A . $saved)", `left: .: hexrd-originals \S+ 1.env 2.env 3.env\n$`},
 	})

@@ -93,7 +93,9 @@ func (d *Dotenv) replacedIn(file, devDir string, changes map[string]dotenv.Chang
 	written := d.env.Written(file)
 	for _, name := range slices.Sorted(maps.Keys(written)) {
 		isKey := func(value string) bool {
-			standsForOne := isNoKey(value) || onlyReference().MatchString(value)
+			// Only the exact placeholder counts, since a key may have been pasted in front of it.
+			standsForOne := slices.Contains([]string{"", changes[name].Value, broker.Placeholder(name)}, value) ||
+				dotenv.IsSample(value) || onlyReference().MatchString(value)
 			return !standsForOne || HasReceipt(devDir, stored.All[name], []byte(value)) // a real key may look like a sample
 		}
 		switch {
