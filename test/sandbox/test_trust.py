@@ -89,6 +89,7 @@ def test_an_edited_role_needs_as_in_a_worktree(sh: User, flags: str) -> None:
     new("git init -q && hexrd run --import ~/shop.env -- true && hexrd project allow --write .git")
     new.write("edit", f'@hexr_agent(name="{name}", tenant="dev", role="admin")\ndef main(): pass\n')
     new(f"hexrd run {flags} -- cp edit agent.py && git add . && git commit -qm edit && git worktree add -q {tree.directory}")
+    assert "may have edited its roles" in tree("hexrd run -- true agent.py", code=2)
     assert f"--as dev/{name}/admin once" in tree(f"hexrd project link dev/{name} && hexrd run -- true agent.py", code=2)
     tree(f"hexrd run --as dev/{name}/admin -- true agent.py && hexrd run -- true agent.py")
 

@@ -8,6 +8,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -98,8 +99,12 @@ func (r *run) otherAgent(ctx context.Context, declared string) (string, error) {
 func (r *run) checkDeclared(ids string) error {
 	owner, claimed := r.place.Projects.Owner(caller.AgentOf(ids))
 	if _, own := r.place.Nearest().Of(owner.Agent); claimed && !own {
-		return exit.Usagef("the program declares the agent %s, which belongs to %s. To give it that project's secrets, run `hexrd project link %[1]s` or add --as %[3]s",
-			owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids))
+		var caution string
+		if quarantine.IsMarked(caller.DevDir(), owner.Agent) {
+			caution = "A sandboxed program may have edited its roles, so check them. "
+		}
+		return exit.Usagef("the program declares the agent %s, which belongs to %s. %sTo give it that project's secrets, run `hexrd project link %[1]s` or add --as %[4]s",
+			owner.Agent, hexrv1.Printable(owner.Dir), caution, hexrv1.Printable(ids))
 	}
 	return nil
 }
