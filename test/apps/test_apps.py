@@ -163,7 +163,7 @@ def test_a_base_url_stops_langchain_counting_tokens(app: Application, services: 
     "remedy",
     [
         pytest.param("", marks=pytest.mark.xfail(strict=True, reason="nock 15 and msw 3 miss some tunneled requests")),
-        "env HEXR_HOOKS=off HTTPS_PROXY= https_proxy=",  # from docs/hooks.md
+        "env HEXR_HOOKS=off HTTPS_PROXY= https_proxy=",  # from docs/troubleshooting.md
     ],
 )
 @pytest.mark.parametrize("project", ["nodetest"])
