@@ -161,6 +161,7 @@ func TestAuditorOfOneTenant(t *testing.T) {
 // TestQueryForAnAgent: it finds what all processes of the agent did, also those that a rule takes for it. A caller that no
 // row can have is refused: no rows would look like an answer.
 func TestQueryForAnAgent(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startNode(t)
 	rule := &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/ns/acme/sa/{agent}", Class: "agent", Tenant: "acme"}
@@ -239,6 +240,7 @@ func TestCanaryLooksLikeAnySecret(t *testing.T) {
 
 // TestBlockingCanaryLooksLikeAnySecret: once it is unblocked, the agent finds no word of the block in that read's row.
 func TestBlockingCanaryLooksLikeAnySecret(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := startNode(t)
 	agent := c.Client("/agent/acme/bot/main")
@@ -258,6 +260,7 @@ func TestBlockingCanaryLooksLikeAnySecret(t *testing.T) {
 
 // TestQueryWithFarDates: people write the year 9999 for "no end", and nanoseconds overflow long before that.
 func TestQueryWithFarDates(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	auditor := startNode(t).Client("/hexr/auditor/ben")
 	for _, year := range []int{2300, 2600, 9999} {

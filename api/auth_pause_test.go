@@ -14,10 +14,12 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestUnknownKeyPauses: a made-up kid gets no immediate answer on any route.
 func TestUnknownKeyPauses(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := startLogins(t, 1)
 	l.syncKeys()

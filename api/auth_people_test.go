@@ -6,11 +6,13 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/oidctest"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/server"
 )
 
 func TestLoginSelectsAmongOwnClasses(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const people = "spiffe://hexr.cloud/oidc/sso/email/"
 	l, sso := startLogins(t, 1), oidctest.New("https://id.example", "app")

@@ -117,6 +117,7 @@ func (l logins) brokerToken(node, audience string, cert tls.Certificate) (token,
 
 // TestLoginRefusalsSayWhatToDo follows the refusals from a new issuer to a working login.
 func TestLoginRefusalsSayWhatToDo(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := startLogins(t, 1)
 	want := func(req *hexrv1.LoginRequest, code codes.Code, text string) {

@@ -27,6 +27,7 @@ func (l logins) webWith(cert tls.Certificate) vaultCaller {
 
 // TestRevocationCoversEveryRoute derives all tokens after the cutoff, so only their origin can revoke them.
 func TestRevocationCoversEveryRoute(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l, ctx, cutoff := startLogins(t, 1), t.Context(), time.Now().Add(-10*time.Minute).Truncate(time.Second)
 	earlier := cutoff.Add(-time.Second)

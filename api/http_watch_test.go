@@ -127,6 +127,7 @@ func TestWatchOverHTTP(t *testing.T) {
 // TestWatchEndsWithTheSVID: the stream of an identity ends when its SVID does,
 // and shows nothing later.
 func TestWatchEndsWithTheSVID(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	testpace.Retry(t, watchUntilTheSVIDExpires)
 }

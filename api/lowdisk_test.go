@@ -212,6 +212,7 @@ func TestOneDiskIsLow(t *testing.T) {
 
 // TestLoginsOnAFullDisk: callers who must log in first can still do what a full disk allows.
 func TestLoginsOnAFullDisk(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	disk := newSmallDisk(t)
 	l := startLogins(t, 1, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") })

@@ -127,6 +127,7 @@ func reasonOf(err error) string {
 // TestSessionLimits: calls in a session have the same limits as over gRPC. The session itself doesn't
 // count as a stream.
 func TestSessionLimits(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const agent = "/agent/acme/bot/main"
 	l := newLimited(t)

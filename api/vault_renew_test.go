@@ -8,10 +8,12 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestExchangesAndDatabases follows each kind of value from a provisioner's put to a broker's use.
 func TestExchangesAndDatabases(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const (
 		grant, refreshed = `{"refresh_token":"first"}`, `{"refresh_token":"second"}`

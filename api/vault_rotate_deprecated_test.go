@@ -11,10 +11,12 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestRotateAsTheFirstRelease rotates as the clients of 8f0e94c do.
 func TestRotateAsTheFirstRelease(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const agent = "/agent/acme/bot/main"
 	node, ctx := startNode(t), t.Context()

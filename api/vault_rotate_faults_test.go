@@ -22,6 +22,7 @@ import (
 
 // TestRotatorIsInterrupted: SIGTERM or a deadline leaves the staged version to the next rotator, as kill -9 does.
 func TestRotatorIsInterrupted(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot := node.Client(botPath)
@@ -45,6 +46,7 @@ func TestRotatorIsInterrupted(t *testing.T) {
 
 // TestUntestedValueStaysStaged: the service may have the value, so only a verdict or another value destroys it.
 func TestUntestedValueStaysStaged(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	node.put(node.Client(botPath), "k", "")
@@ -72,6 +74,7 @@ func TestUntestedValueStaysStaged(t *testing.T) {
 
 // TestRotatorIsThrottled: other calls of the agent use up its rate before the value is staged.
 func TestRotatorIsThrottled(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := newLimited(t)
 	bot := l.Client(botPath)

@@ -213,6 +213,7 @@ func TestPutWinsOverARotation(t *testing.T) {
 
 // TestBadGraceMakesNoValue: a generator may change a password elsewhere, so it must not run for a rotation that can't commit.
 func TestBadGraceMakesNoValue(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot := node.Client("/agent/acme/bot/main")

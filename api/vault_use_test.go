@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -276,6 +277,7 @@ func TestCheckReceipts(t *testing.T) {
 
 // TestUseCountsForItsAgent: an agent that is beyond its limits takes nothing from the others of its broker.
 func TestUseCountsForItsAgent(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	l := newLimited(t)
 	l.putOpenAI(realKey, openAI)
@@ -305,6 +307,7 @@ func TestUseCountsForItsAgent(t *testing.T) {
 // TestNoWayToABrokeredSecret walks all ways to a value, for an agent whose plain secret became a brokered
 // one: on the node that decided, after its restart from a snapshot, and on a node that was sent one.
 func TestNoWayToABrokeredSecret(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t, func(_ string, c *server.Config) {
 		c.Snapshots = server.Snapshots{Entries: 5, Trailing: 1, Interval: 50 * time.Millisecond}

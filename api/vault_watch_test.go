@@ -228,6 +228,7 @@ func (node *runningNode) countRows(auditor *client.Client, operation string) int
 // TestWatchResync: a watch that begins further back than the node keeps changes gets a RESYNC, and then
 // what is new.
 func TestWatchResync(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	node := startNode(t)
 	bot := node.Client("/agent/acme/bot/main")

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // attacks has a test for each row of the table in docs/broker-defenses.md.
@@ -33,6 +35,7 @@ var attacks = map[string]func(*testing.T, *stage){
 
 // TestAttacks plays them against a real node, one after the other.
 func TestAttacks(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	overBothProtocols(t, playAttacks)
 }

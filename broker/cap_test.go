@@ -9,9 +9,11 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestCapCoversCachedAccessTokens(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, p := newStage(t), new(rotating)
 	s.services.answers(t, p.ServeHTTP)

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestFrontReportsUnreplacedPlaceholders(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, reports := newStage(t), make(chan string, 10)
 	front := s.startFront(t, agentPath, FrontConfig{Unreplaced: func(path, host string) { reports <- path + " " + host }})

@@ -11,9 +11,11 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestNewClientSecretKeepsTheGrant(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, p := newStage(t), new(rotating)
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
@@ -39,6 +41,7 @@ func TestNewClientSecretKeepsTheGrant(t *testing.T) {
 }
 
 func TestGrantSurvivesAnEditOfTheBrokersRule(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, ctx := newStage(t), t.Context()
 	rule := &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/ns/acme/sa/broker", Class: "broker", Tenant: "acme", Name: "b"}

@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestBrokerRecoversWhenItsExpiredCertificateIsRenewed(t *testing.T) {
@@ -45,6 +46,7 @@ func TestBrokerRecoversWhenItsExpiredCertificateIsRenewed(t *testing.T) {
 }
 
 func TestStreamOutlivesTheRenewalOfTheBrokersCertificate(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s, dir := newStage(t), t.TempDir()
 	id := s.Files(dir, brokerPath, time.Hour)

@@ -16,6 +16,7 @@ import (
 
 // TestRefusedTokenIsReplaced: the program gets its answer, or a retriable error if its body was streamed.
 func TestRefusedTokenIsReplaced(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	s := newStage(t)
 	large := strings.Repeat("x", replay.MaxBody)

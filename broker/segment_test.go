@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func inSegment(prefix, before string) *hexrv1.Target {
@@ -24,6 +25,7 @@ func bare(t *testing.T, url string) *http.Request {
 }
 
 func TestKeysInPaths(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const private = "AAHprivate0123456789" // in every value
 	s := newStage(t)

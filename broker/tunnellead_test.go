@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestRedirectNeedsTheLead(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const host, random = "api.other.com", "0123456789abcdef0123456789abcdef"
 	s := newStage(t)

@@ -90,6 +90,7 @@ func TestNameWithSeveralRecords(t *testing.T) {
 // TestNameWithAWaitingNode: a node that lost its disk accepts connections, but serves nothing and knows no members. Clients that
 // meet it go on to the name's other records, also if those are added later.
 func TestNameWithAWaitingNode(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	for name, first := range map[string][]string{
 		"its only record":      {"127.0.0.2"},

@@ -94,6 +94,7 @@ func TestLeaderWithAWrongClock(t *testing.T) {
 // TestClockSteps: the leader's clock is right when it is compared with the others', and
 // ten years ahead at the next reading. That one must not be stamped.
 func TestClockSteps(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{})
 	leader, follower := g.leader(), g.follower()
@@ -127,6 +128,7 @@ func TestLearnersClockDoesNotCount(t *testing.T) {
 // TestTwoClocksDisagree: with one of three nodes away nobody can tell who is
 // right. Time must not jump ahead.
 func TestTwoClocksDisagree(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{})
 	leader := g.leader()
@@ -147,6 +149,7 @@ func TestTwoClocksDisagree(t *testing.T) {
 // TestRememberedClockCausesNoElectionStorm: the leader's clock falls behind, and only the leader remembers the clock of a voter that
 // is down. It then finds itself outvoted, while the other node defers to it as the slower of two.
 func TestRememberedClockCausesNoElectionStorm(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{})
 	for _, id := range []string{"n1", "n2", "n3"} {

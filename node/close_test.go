@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
@@ -30,6 +31,7 @@ func (d hangingDisk) StoreLogs(logs []*raft.Log) error {
 // TestCloseOfAHangingLeader: what was proposed to it never gets an answer, and Close does
 // not wait for that.
 func TestCloseOfAHangingLeader(t *testing.T) {
+	testpace.Costly(t)
 	// Not parallel: every sync must take less than Timers.Hang.
 	g := newGroup(t)
 	g.timers.Hang = time.Second

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // dialled answers dials with one error after the other, the last for ever.
@@ -94,6 +96,7 @@ func TestCandidateIsBehind(t *testing.T) {
 // TestLongerLogStands: where the first to stand has the shorter log, the other one
 // stands as soon as it has refused its vote.
 func TestLongerLogStands(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.timers.CandidatePause = patience
@@ -127,6 +130,7 @@ func (g *group) others(than string) []string {
 // TestOneVoteForTwoNodesAtOneAddress: a member stands for election at the address that another candidate had in the same
 // term. If it got the votes that the other one has, both would lead in that term.
 func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := three(t, Limits{})
 	g.until("n1 to know that n3 votes", func() bool { return g.node("n1").find("n3").GetVoter() })

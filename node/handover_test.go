@@ -3,10 +3,13 @@ package node
 import (
 	"errors"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestTransferToWhoIsDown: the leader says so, as often as it is asked, and goes on leading.
 func TestTransferToWhoIsDown(t *testing.T) {
+	testpace.Costly(t)
 	// Not parallel: the last transfer must take less than handOverTimeout.
 	g := three(t, Limits{})
 	leader, away := g.leader(), g.follower().cfg.ID
@@ -27,6 +30,7 @@ func TestTransferToWhoIsDown(t *testing.T) {
 // TestSuccessorDies: nothing that the leader sends reaches a node, from the moment that it
 // has said where it stands. The leader goes on, and does not wait for that node's answer.
 func TestSuccessorDies(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t).steady()
 	leader, dies := g.leader(), g.follower()

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestLateAnswers: a get that was granted before its caller was blocked, and whose
 // answer comes long after, is decided anew. A change keeps its answer.
 func TestLateAnswers(t *testing.T) {
+	testpace.Costly(t)
 	// Not parallel: the repeated read must take less than Timers.LateAnswer.
 	const late = 600 * time.Millisecond
 	g := newGroup(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
@@ -33,6 +34,7 @@ func (d *faultyDisk) StoreLogs(logs []*raft.Log) error {
 // TestRefusedAppend: the disk of the only follower refuses entries now and then. The leader sends them again.
 // Where raft sends an entry before the last one is answered, one refusal can end its replication to that follower.
 func TestRefusedAppend(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	faulty := map[string]*atomic.Pointer[func()]{}

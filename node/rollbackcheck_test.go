@@ -92,6 +92,7 @@ func TestOlderCopyIsRefusedInAQuietCluster(t *testing.T) {
 
 // TestCopyOfSecondNodeIsRefused: the copy is from the time when the first node was the only voter.
 func TestCopyOfSecondNodeIsRefused(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
 	dir, backup := filepath.Join(g.dir, "n2"), filepath.Join(g.dir, "backup")

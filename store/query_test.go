@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/fsmtest"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // fill makes a store with n rows beside the bootstrap's.
@@ -35,6 +36,7 @@ func (b *bench) fill(n int) {
 // TestQueries compares queries with a search through all rows, over runs of
 // postings and what fills one, and after the store was opened again.
 func TestQueries(t *testing.T) {
+	testpace.Costly(t)
 	b := newCluster(t)
 	b.fill(runRows + 300)
 	beyond := audit.Query{Caller: mainID, From: math.MaxUint64, Size: b.State().Size, Limit: 1, ScanMax: 1}

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestParseTime: --since and --until take a day, and a time as tables show it, both in this machine's time zone.
@@ -35,6 +36,7 @@ func TestParseTime(t *testing.T) {
 
 // TestSummaryFollowsChanges: whoever cleans up by the list of unused secrets revokes none that is used, and misses none that works.
 func TestSummaryFollowsChanges(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	as := func(id, input, command string) string {

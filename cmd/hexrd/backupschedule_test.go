@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 // TestBackupSchedule checks that backups resume after their folder was missing, that only --keep of them stay, and that
@@ -72,6 +73,7 @@ func TestBackupSchedule(t *testing.T) {
 
 // TestBackupFromTheFuture: a backup that a wrong clock has named neither stops the next ones, nor takes their place.
 func TestBackupFromTheFuture(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u := startUnsealed(t, 1)
 	u.run("n1", 0, "recovery", "create")

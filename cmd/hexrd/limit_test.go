@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestLimit(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	const scope = "spiffe://hexr.cloud/agent/acme/"
 	c := testcluster.Start(t, 1)

@@ -209,6 +209,7 @@ func openBesideARestore(t *testing.T, cfg server.Config) (waits func(reason stri
 // TestNodeStartsDuringAFailingRestore: the restore deletes the keys that it made. A node that used them would accept writes that
 // it can't read after its next start.
 func TestNodeStartsDuringAFailingRestore(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u, ctx := startUnsealed(t, 1), t.Context()
 	cfg := u.Add("r1")

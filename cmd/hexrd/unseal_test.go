@@ -179,6 +179,7 @@ func TestRecoveryKey(t *testing.T) {
 
 // TestRecoveryEndsAStolenUnsealer: after `recovery open`, the earlier key file and a copy of the node's key open nothing.
 func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	u, dir := startUnsealed(t, 1), t.TempDir()
 	shares, nodeKey := filepath.Join(dir, "shares"), filepath.Join(u.Config("n1").DataDir, "node-key")

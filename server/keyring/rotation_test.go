@@ -66,6 +66,7 @@ func (f keys) rotate(kind string) *hexrv1.Key {
 // TestRotationOfValueKeys: the new key is on all members before it seals, every
 // version moves under it, what it opens stays the same, and the old one retires.
 func TestRotationOfValueKeys(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	f := start(t)
 	bot := f.Client("/agent/acme/bot/main")

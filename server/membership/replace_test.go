@@ -21,6 +21,7 @@ import (
 // TestLostVolume: where nodes join without tokens, a member that lost its disk takes its own place again, while the old
 // one is down and the others have a quorum. It waits for a person otherwise.
 func TestLostVolume(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	if _, err := c.Operator.SetSetting(t.Context(), "join_without_token", "true"); err != nil {

@@ -79,6 +79,7 @@ func TestImportFromResumes(t *testing.T) {
 }
 
 func TestImportFromMapsNames(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	c, tenant := newTenant(t)
 	s, bot := newScript(t, c.Dir), tenant+"/bot"

@@ -157,6 +157,7 @@ func TestJoinFormsACluster(t *testing.T) {
 
 // TestTokenOnStandardInput: nobody can replace that token, so a refusal is an error. Waiting for it can be interrupted.
 func TestTokenOnStandardInput(t *testing.T) {
+	testpace.Costly(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	operator := identityFlags(ca, t.TempDir(), "/hexr/operator/ann")

@@ -47,6 +47,7 @@ var inBoth = []scenario{
 }
 
 func TestPython(t *testing.T) {
+	testpace.Costly(t)
 	const lazy = `import sys; print(sorted({"ssl", "socket", "threading", "typing", "hexrd_hook.patches"} & set(sys.modules)), "hexrd_hook" in sys.modules)`
 	script := func(text string) func(*stage) { return func(s *stage) { s.write("main.py", text) } }
 	const runProbe = "; import os, runpy; runpy.run_path(os.environ['PROBE'])"
