@@ -1,8 +1,9 @@
 SLOW += test-machines
 
 .PHONY: test-machines
-test-machines: build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed ## Follow docs/machines.md and docs/assistants.md on containers with systemd and sshd
+test-machines: ## Follow docs/machines.md and docs/assistants.md on containers with systemd and sshd
 	@[ $$(id -u) = 0 ] || { echo "$@ cannot run: its containers need root"; exit 1; }
+	$(MAKE) build $(VENV)/installed $(OIDC_SERVER)/installed $(TOOLS)/sshd/installed
 	command -v systemd-nspawn && command -v ssh && dpkg -s dbus libpam-systemd >/dev/null || \
 		{ apt-get update -q && apt-get install -q -y --no-install-recommends systemd-container openssh-client dbus libpam-systemd; }
 	PATH=$(TOOLS):$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness SSHD=$(TOOLS)/sshd \

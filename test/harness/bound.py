@@ -60,6 +60,7 @@ def relay(pipe: int, wait: float) -> bool:
 
 
 def run(seconds: int, command: list[str]) -> int:
+    parent = os.getppid()
     reader, writer = os.pipe()
     child, stopped = subprocess.Popen(command, stdout=writer, stderr=writer), False
 
@@ -72,14 +73,16 @@ def run(seconds: int, command: list[str]) -> int:
         foreground = {child.pid, *(pid for pid, group in descendants().items() if group == os.getpgrp())}
         send(signal.SIGINT if "pytest" in command else signal.SIGQUIT, foreground)
 
-    signal.signal(signal.SIGALRM, stop)
-    signal.signal(signal.SIGTERM, stop)
+    for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, stop)
     signal.alarm(seconds)
     pid = status = 0
     while pid != child.pid:  # also reaps orphans, as init would
         pid, status = os.waitpid(-1, os.WNOHANG)
         if relay(reader, wait=0 if pid else 0.05) and not stopped:
             signal.alarm(seconds)
+        if os.getppid() != parent and not stopped:  # make passes SIGTERM only to the recipe's shell
+            stop()
     signal.alarm(0)
     if stopped:
         print(f"\nstopped: the step was terminated, or made no progress for {seconds} seconds (LIMIT)", file=sys.stderr)

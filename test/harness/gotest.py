@@ -6,6 +6,7 @@ The run fails if no test passed. gotestsum is similar, but a first make test wou
 """
 
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from typing import Any
 
 MARKS = {"pass": ".", "fail": "F", "skip": "s"}
 FRAMING = ("=== RUN", "=== PAUSE", "=== CONT", "=== NAME", "--- PASS", "--- FAIL", "--- SKIP", "PASS\n")
+LOGGED = re.compile(r"(?m)^    \S+:\d+: .*\n(        .*\n)*")  # by t.Log
 
 
 @dataclass
@@ -55,6 +57,10 @@ class Report:
 
     def end_test(self, package: str, name: str, result: str, seconds: float) -> None:
         output = "".join(self.unfinished[package].pop(name, Test()).output)
+        if (
+            result != "fail"
+        ):  # Go attributes a panic or a race report to the test that it named last, even if that one passed
+            self.unfinished[package][""].output.append(LOGGED.sub("", output))
         if "/" not in name:
             self.totals[result] += 1
             self.mark(MARKS[result])

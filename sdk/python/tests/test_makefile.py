@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -96,6 +97,25 @@ def test_output_restarts_the_time_limit() -> None:
     # The timer is recorded instead of set, so the machine's speed does not matter.
     script = "import bound, signal; signal.alarm = lambda n: print(n, flush=True); bound.run(7, ['echo', 'progress'])"
     assert subprocess.check_output([sys.executable, "-Bc", script], cwd=HARNESS).split() == [b"7", b"progress", b"7", b"0"]
+
+
+def test_a_step_stops_with_its_shell() -> None:
+    step = shlex.join(
+        [sys.executable, str(HARNESS / "bound.py"), "0", "sh", "-c", "ulimit -c 0; echo started; exec sleep 900"]
+    )
+    with subprocess.Popen(f"{step} 2>&1; true", shell=True, stdout=subprocess.PIPE, text=True) as shell:
+        assert shell.stdout.readline() == "started\n"
+        shell.terminate()
+        assert "the step was terminated" in shell.stdout.read()
+
+
+def test_a_panic_is_shown_even_if_go_blames_a_test_that_passed() -> None:
+    events = [
+        {"Action": "output", "Test": "TestA", "Output": text} for text in ("    a_test.go:1: noise\n", "panic: boom\n")
+    ]
+    events += [{"Action": "pass", "Test": "TestA"}, {"Action": "fail"}]
+    report = subprocess.check_output([*GO_TEST[:2], "cat"], input="\n".join(map(json.dumps, events)), text=True)
+    assert "panic: boom" in report and "noise" not in report
 
 
 @pytest.mark.long
