@@ -18,5 +18,5 @@ func CountElections(t testing.TB, operator *client.Client) func() int {
 		return status.GetTerm()
 	}
 	first := term()
-	return func() int { return int(max(term(), first) - first) } //nolint:gosec // a test sees few terms
+	return func() int { return int(max(term(), first) - first) }
 }

@@ -68,7 +68,7 @@ class Report:
             self.mark(",")
         if result == "fail":
             self.say(f"--- FAIL: {name} ({seconds:.2f}s)\n{output}")
-        elif result == "skip":
+        elif result == "skip" and "make test-long runs it" not in output:  # hundreds of those would bury the others
             reason = output.strip().rpartition("\n")[2].strip()
             self.say(f"SKIPPED {name}: {reason}")
         elif self.verbose:
