@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
+	"github.com/hexrdev/hexrd/seal"
 )
 
 func TestOldClientCommands(t *testing.T) {
@@ -142,7 +143,12 @@ func TestMarkerCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	n1 := newMachine(t, ca, "n1")
-	key := "file:" + filepath.Join(n1.dir, strings.Repeat("k", 250))
+	short, long := filepath.Join(n1.dir, "k"), filepath.Join(n1.dir, strings.Repeat("k", 250))
+	_, err := seal.KeyFile(short).Wrap(t.Context(), nil) // creates the file
+	if err := errors.Join(err, os.Rename(short, long)); err != nil {
+		t.Fatal(err)
+	}
+	key := "file:" + long
 	n1.launch(nil, "start", "--bootstrap", "--unseal", key)
 	if code := n1.exitCode(); code == 0 || !strings.Contains(n1.stderr.String(), "cannot write its marker") {
 		t.Errorf("exit code %d", code)
