@@ -1,8 +1,8 @@
-"""The time from starting Python to its first secret, beside a released SDK and an empty Python program.
+"""The time from starting Python to its first secret, beside an empty Python program.
 
     make bench-python
 
-Each program prints a secret of one dev cluster, and the clock stops when that line arrives. The three take turns, so
+Each program prints a secret of one dev cluster, and the clock stops when that line arrives. The two take turns, so
 that changes in the machine's load affect all of them. CPU time includes the exit.
 """
 
@@ -24,10 +24,9 @@ from hexr import VaultClient
 from hexr._workload import fetch
 from hexr.testing import DevCluster
 
-RELEASED = "3aa9799e"
 ROUNDS = 11
 REPOSITORY = Path(__file__).resolve().parents[3]
-# What pip installs with either SDK when no extra is named.
+# What pip installs with the SDK when no extra is named.
 REQUIRED = ("anyio", "certifi", "h11", "h2", "hpack", "httpcore", "hyperframe", "idna", "typing_extensions")
 
 VALUE = "the-value"
@@ -86,26 +85,17 @@ def run(command: list[str], env: dict[str, str]) -> tuple[float, float]:
     return elapsed, children_cpu() - cpu
 
 
-def compare(what: str, python: list[str], program: str, env: dict[str, str], release: Path) -> None:
-    subjects = [
-        ([*python, "-uc", code], {**env, "PYTHONPATH": str(tree / "sdk/python/src")})
-        for code, tree in ((program, release), (program, REPOSITORY), (EMPTY, REPOSITORY))
-    ]
-    _, *rounds = ([run(*subject) for subject in subjects] for _ in range(1 + ROUNDS))  # the first caches the bytecode
-    (old, old_cpu), (new, new_cpu), (empty, _) = (
-        map(statistics.median, zip(*runs, strict=True)) for runs in zip(*rounds, strict=True)
-    )
-    print(
-        f"{what:31} {RELEASED} {old * 1e3:3.0f} ms   now {new * 1e3:3.0f} ms   empty {empty * 1e3:3.0f} ms   "
-        f"now / {RELEASED} {new / old:.2f} (CPU {new_cpu / old_cpu:.2f})   now / empty {new / empty:.1f}"
-    )
+def compare(what: str, python: list[str], program: str, env: dict[str, str]) -> None:
+    env = {**env, "PYTHONPATH": str(REPOSITORY / "sdk/python/src")}
+    commands = [[*python, "-uc", code] for code in (program, EMPTY)]
+    _, *rounds = ([run(command, env) for command in commands] for _ in range(1 + ROUNDS))  # the first caches the bytecode
+    (elapsed, cpu), (empty, _) = (map(statistics.median, zip(*runs, strict=True)) for runs in zip(*rounds, strict=True))
+    print(f"{what:31} {elapsed * 1e3:3.0f} ms (CPU {cpu * 1e3:3.0f} ms)   empty {empty * 1e3:3.0f} ms")
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as temporary, DevCluster(nodes=3) as cluster:
         home = Path(temporary)
-        archive = subprocess.check_output(["git", "archive", RELEASED, "sdk/python/src"], cwd=REPOSITORY)
-        subprocess.run(["tar", "xf", "-"], input=archive, cwd=home, check=True)
         identity = cluster.identity("acme/bench")
         os.environ.update(identity)
         with VaultClient() as vault:
@@ -114,11 +104,11 @@ def main() -> None:
         socket, files = env | identity, env | certificate_files(home, identity["SPIFFE_ENDPOINT_SOCKET"])
         print(f"From starting Python to its first secret, medians of {ROUNDS}:")
         minimal = minimal_python(home / "venv")
-        compare("no extras, Workload API", [minimal], CLIENT, socket, home)
-        compare("no extras, certificate files", [minimal], CLIENT, files, home)
-        compare("no extras, including hexrd run", [cluster.program, "run", "--", minimal], CLIENT, socket, home)
-        compare("extras and trio, Workload API", [sys.executable], CLIENT, socket, home)
-        compare("extras and trio, @hexr_agent", [sys.executable], AGENT, socket, home)
+        compare("no extras, Workload API", [minimal], CLIENT, socket)
+        compare("no extras, certificate files", [minimal], CLIENT, files)
+        compare("no extras, including hexrd run", [cluster.program, "run", "--", minimal], CLIENT, socket)
+        compare("extras and trio, Workload API", [sys.executable], CLIENT, socket)
+        compare("extras and trio, @hexr_agent", [sys.executable], AGENT, socket)
 
 
 if __name__ == "__main__":
