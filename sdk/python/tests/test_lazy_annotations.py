@@ -6,10 +6,11 @@ This file must not import annotations from __future__.
 import inspect
 import sys
 import typing
+from fractions import Fraction
 
 import pytest
 
-from hexr import vault
+from hexr import hexr_agent, vault
 
 if typing.TYPE_CHECKING:
     from decimal import Decimal
@@ -45,3 +46,36 @@ def test_a_later_class_resolves_for_schemas() -> None:
         pass
 
     assert typing.get_type_hints(ask) == {"question": Question, "return": list[Question]}
+
+
+DECORATORS = {
+    "agent": hexr_agent(name="crew", tenant="acme"),
+    "secrets": vault.secrets_batch("OPENAI_API_KEY"),
+    "vault": vault.with_vault,
+}
+
+
+@pytest.mark.parametrize("outer", DECORATORS)
+@pytest.mark.parametrize("inner", DECORATORS)
+def test_stacked_decorators_resolve_later_and_quoted_names(outer, inner):
+    @DECORATORS[outer]
+    @DECORATORS[inner]
+    def ask(first, second, question: Question, share: "Fraction", **secrets) -> list[Question]:  # noqa: F821
+        return [question]
+
+    class Question:
+        pass
+
+    assert ask.__annotations__ == {"question": Question, "share": Fraction, "return": list[Question]}
+
+
+@pytest.mark.parametrize("decorator", DECORATORS)
+def test_an_unknown_name_is_readable_in_the_other_formats(decorator):
+    from annotationlib import Format, get_annotations
+
+    @DECORATORS[decorator]
+    def ask(first, budget: Decimal, share: Fraction, **secrets):
+        pass
+
+    assert get_annotations(ask, format=Format.STRING) == {"budget": "Decimal", "share": "Fraction"}
+    assert get_annotations(ask, format=Format.FORWARDREF)["share"] is Fraction

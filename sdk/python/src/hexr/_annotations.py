@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import inspect
 import sys
 from collections.abc import Callable, Collection
 from typing import Any
 
 if sys.version_info >= (3, 14):
-    from annotationlib import Format, ForwardRef, annotations_to_string, get_annotations
+    from annotationlib import Format, ForwardRef, get_annotations
 
     def signature(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
         """As inspect.signature. An undefined name becomes a string, as if it had been quoted."""
@@ -29,11 +30,18 @@ if sys.version_info >= (3, 14):
 
         wrapper.__annotate__ = annotate
 
-    def _assign(wrapper: Any, found: dict[str, Any]) -> None:
-        def annotate(format: int, /) -> dict[str, Any]:
-            return annotations_to_string(found) if format == Format.STRING else dict(found)
+    def resolved(wrapper: Callable[..., Any]) -> Callable[..., Any]:
+        """As for older versions, but only when somebody reads the annotations, because Python caches the first result."""
+        unresolved = functools.update_wrapper(lambda: None, wrapper)
 
-        wrapper.__annotate__ = annotate  # functools.wraps copies only this
+        def annotate(format: int, /) -> dict[str, Any]:
+            if format != Format.STRING:
+                with contextlib.suppress(Exception):
+                    return get_annotations(unresolved, eval_str=True)
+            return get_annotations(unresolved, format=Format(format))
+
+        wrapper.__annotate__ = annotate
+        return wrapper
 
 else:
     signature = inspect.signature
@@ -43,13 +51,9 @@ else:
         found = getattr(function, "__annotations__", {})
         wrapper.__annotations__ = {name: kind for name, kind in found.items() if name not in without}
 
-    def _assign(wrapper: Any, found: dict[str, Any]) -> None:
-        wrapper.__annotations__ = found
-
-
-def resolved(wrapper: Callable[..., Any]) -> Callable[..., Any]:
-    """Evaluates a wrapper's quoted annotations in its function's module. AutoGen would look for their names in ours."""
-    with contextlib.suppress(Exception):  # a name that is defined later, or only for a type checker
-        if any(isinstance(kind, str) for kind in wrapper.__annotations__.values()):
-            _assign(wrapper, inspect.get_annotations(wrapper, eval_str=True))
-    return wrapper
+    def resolved(wrapper: Callable[..., Any]) -> Callable[..., Any]:
+        """Evaluates a wrapper's quoted annotations in its function's module. AutoGen would look for their names in ours."""
+        with contextlib.suppress(Exception):  # a name that is defined later, or only for a type checker
+            if any(isinstance(kind, str) for kind in wrapper.__annotations__.values()):
+                wrapper.__annotations__ = inspect.get_annotations(wrapper, eval_str=True)
+        return wrapper
