@@ -14,14 +14,15 @@ KEY = "sk-proj-Zq8Lm2Vt7Rk4Xw9Bn3Hc6Jd1Fs5Gp0Ya"
 
 
 @pytest.fixture(scope="module")
-def laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
+def shared_laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
     with open_laptop(tmp_path_factory.mktemp("home")) as opened:
         yield opened
 
 
-@pytest.fixture(autouse=True)
-def forget_requests(laptop: Laptop) -> None:
-    laptop.received.clear()
+@pytest.fixture
+def laptop(shared_laptop: Laptop) -> Laptop:
+    shared_laptop.received.clear()
+    return shared_laptop
 
 
 def blocks(page: str) -> list[tuple[str, str]]:
