@@ -166,7 +166,7 @@ func (n *Node) connectParts() {
 	}
 	n.runner = &raftRunner{
 		cfg: n.cfg, tasks: n.tasks, members: n.members, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine,
-		leaderContext: &n.follower.leader, restart: make(chan *raft.SnapshotMeta, 1),
+		leaderContext: &n.follower.leader, halt: n.halt, restart: make(chan *raft.SnapshotMeta, 1),
 	}
 	n.runner.keeper = logKeeper{
 		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, snapshots: n.snapshots, takeSnapshot: n.runner.takeSnapshot,

@@ -24,6 +24,7 @@ type raftRunner struct {
 	streams       *raftfix.Streams
 	leaderContext *leaderContext
 	keeper        logKeeper
+	halt          func(error)
 	restart       chan *raft.SnapshotMeta // a snapshot has replaced the store, and raft must start again
 }
 
@@ -61,7 +62,7 @@ func (s *raftRunner) newRaft() (i *raftfix.Instance, err error) {
 	}()
 	return raftfix.Start(raftfix.Config{
 		Raft: *c, FSM: s.machine, Log: s.raftLog, Snapshots: s.snapshots, Streams: s.streams, Logger: s.cfg.Logger,
-		FirstKept: s.keeper.firstKept, LacksRoom: s.lacksRoom,
+		FirstKept: s.keeper.firstKept, LacksRoom: s.lacksRoom, Fail: s.tasks.Fail, Halt: s.halt,
 	})
 }
 

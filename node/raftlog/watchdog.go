@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// watchdog reports a disk that fails or hangs, so that the node ends. Raft writes to the log in the
-// leader's loop: a leader whose disk hangs keeps leading, answers nothing, and can't even hand over
+// watchdog reports a disk that fails or hangs, so that the node ends. No entry commits without the
+// leader's write: a leader whose disk hangs keeps leading, answers nothing, and can't even hand over
 // (hashicorp/raft#503).
 type watchdog struct {
 	hang   time.Duration // how long a write may take
