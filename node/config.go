@@ -71,6 +71,9 @@ type Config struct {
 	Now func() time.Time // the clock; nil: the system's
 }
 
+// DefaultLease is the default of Timers.Lease.
+const DefaultLease = 500 * time.Millisecond
+
 // Timers of raft. Zero fields mean the defaults. Heartbeats wait behind a
 // follower's log sync (see internal/raftfix): the election timeout must exceed the
 // slowest usual sync, or a busy disk costs elections.
@@ -106,7 +109,7 @@ func or[T comparable](v *T, d T) {
 func (c Config) withDefaults() Config {
 	or(&c.Timers.Heartbeat, time.Second)
 	or(&c.Timers.Election, time.Second)
-	or(&c.Timers.Lease, 500*time.Millisecond)
+	or(&c.Timers.Lease, DefaultLease)
 	or(&c.Timers.Hang, 10*time.Second)
 	or(&c.Timers.LateAnswer, 3*time.Second)
 	or(&c.Timers.RollbackWait, 10*time.Second)

@@ -64,6 +64,9 @@ func votersOf(st *fsm.State) []*fsmpb.Server {
 
 // unfit returns the servers that a quorum can't rely on now, by ID and with the reason. Call it after Replica.CatchUp: the entry
 // which that appends exposes a stuck server even in an idle cluster.
+//
+// A server must store that entry within a leader's lease. It answers no heartbeat while it syncs, so a leader that needed a slower
+// one would step down at every write.
 func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) map[string]string {
 	index := s.Store.State().Index
 	if r, ok := s.Replica.(interface{ Status() node.Status }); ok { // the store does not count that entry
@@ -71,7 +74,9 @@ func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) map[string]
 	}
 	others := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
 	answers := cluster.AskAll(ctx, others, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-		return standing.Ask(ctx, index, func() (*clusterpb.StatusResponse, error) { return s.askStatus(ctx, srv) })
+		lease, cancel := context.WithTimeout(ctx, node.DefaultLease)
+		defer cancel()
+		return standing.Ask(lease, index, func() (*clusterpb.StatusResponse, error) { return s.askStatus(ctx, srv) })
 	})
 	why := map[string]string{}
 	for _, a := range answers {
@@ -79,7 +84,7 @@ func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) map[string]
 		case standing.Down:
 			why[a.Member.GetId()] = "can't be reached"
 		case standing.Behind:
-			why[a.Member.GetId()] = "is behind the leader"
+			why[a.Member.GetId()] = "is behind the leader or has a slow disk"
 		}
 	}
 	return why

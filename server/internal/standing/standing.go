@@ -39,9 +39,12 @@ func Of(status *clusterpb.StatusResponse, err error) Standing {
 func Ask(ctx context.Context, index uint64, ask func() (*clusterpb.StatusResponse, error)) (*clusterpb.StatusResponse, error) {
 	status, err := ask()
 	for Of(status, err) == Current && status.GetLastIndex() < index {
-		if !sleep.For(ctx, askPause) {
+		if ctx.Err() != nil {
 			status.CatchingUp = true
-		} else if newer, err := ask(); err == nil {
+			break
+		}
+		sleep.For(ctx, askPause)
+		if newer, err := ask(); err == nil {
 			status = newer
 		}
 	}
