@@ -14,6 +14,8 @@ import (
 const (
 	// maxKeptBytes is how large the log may grow for a member that is absent or behind.
 	maxKeptBytes = 1 << 30
+	// storeShare bounds that to a fraction of the store's size. A longer log costs more to replay than a snapshot.
+	storeShare = 4
 	// shortLog is the Limits.TrailingEntries below which a node keeps nothing for such a member. That is how tests force a snapshot.
 	shortLog = 1000
 	// diskPause is the time between two looks at the disk.
@@ -27,7 +29,6 @@ type logKeeper struct {
 	members      *members
 	store        *store.Store
 	raftLog      *raftlog.Log
-	snapshots    *snapshots
 	takeSnapshot func(context.Context) error
 }
 
@@ -35,10 +36,14 @@ type logKeeper struct {
 func (k logKeeper) firstKept() uint64 {
 	r := k.members.raft.Load()
 	segments, err := k.raftLog.Segments()
-	if r == nil || err != nil || len(segments) == 0 {
-		return 0 // run tries again
+	if err != nil {
+		k.cfg.Logger.Warn("cannot list the raft log's files, so the log is not compacted; check the disk, "+
+			"and move any file that hexrd did not write out of raft/wal", "error", err)
 	}
-	return firstAffordable(k.lowestMark(), r.FirstInTransfer(), segments, k.cfg.SpareBytes())
+	if r == nil || err != nil || len(segments) == 0 {
+		return 0 // everything stays, and run tries again
+	}
+	return firstAffordable(k.lowestMark(), r.FirstInTransfer(), segments, int64(k.store.Size()), k.cfg.SpareBytes())
 }
 
 // lowestMark returns how far the log of every other member is known to reach. Marks are replicated, so each node knows them, also
@@ -59,45 +64,37 @@ func (k logKeeper) lowestMark() uint64 {
 
 // firstAffordable bounds what members need, from mark on, and what snapshot transfers need. The log takes at most half of the space
 // that would be spare without it. Its last segment costs nothing, since that is allocated anyway.
-func firstAffordable(mark, transfer uint64, segments []uint64, spareBytes int64) uint64 {
+func firstAffordable(mark, transfer uint64, segments []uint64, storeBytes, spareBytes int64) uint64 {
 	count := int64(len(segments))
 	within := func(bytes int64) uint64 { return segments[count-min(max(bytes/raftlog.SegmentSize, 1), count)] }
-	needed := min(max(mark, within(maxKeptBytes)), transfer)
+	needed := min(max(mark, within(min(storeBytes/storeShare, maxKeptBytes))), transfer)
 	return max(needed, within(spareBytes/2+count*raftlog.SegmentSize/2))
 }
 
 // run drops kept entries soon after they became needless or unaffordable. Raft compacts only after a snapshot, and takes none
 // while the cluster is quiet or its disks are full.
 func (k logKeeper) run(ctx context.Context) {
-	k.compactWhen(ctx, k.cfg.Limits.SnapshotInterval, k.keepsTooMuch)
+	for sleep.For(ctx, k.cfg.Limits.SnapshotInterval) {
+		k.compact()
+	}
+}
+
+func (k logKeeper) compact() {
+	_ = k.members.raft.Load().Compact() // the log itself reports a disk that fails
 }
 
 // guardDisk compacts early on a disk that is short. A member that returns may get a GiB of entries before raft's next snapshot.
-func (k logKeeper) guardDisk(ctx context.Context) { k.compactWhen(ctx, diskPause, k.crowdsDisk) }
-
-func (k logKeeper) compactWhen(ctx context.Context, pause time.Duration, due func() bool) {
-	for sleep.For(ctx, pause) {
-		if !due() {
+func (k logKeeper) guardDisk(ctx context.Context) {
+	for sleep.For(ctx, diskPause) {
+		if !k.crowdsDisk() {
 			continue
 		}
+		k.compact() // this needs neither space nor a new entry
 		if err := k.takeSnapshot(ctx); err != nil && ctx.Err() == nil {
 			k.cfg.Logger.Info("snapshot to shorten the raft log failed; will retry", "error", err)
 			sleep.For(ctx, k.cfg.Limits.SnapshotInterval)
 		}
 	}
-}
-
-func (k logKeeper) keepsTooMuch() bool {
-	first, err := k.raftLog.FirstIndex()
-	if err != nil || first == 0 {
-		return false
-	}
-	metas, err := k.snapshots.List()
-	if err != nil || len(metas) == 0 {
-		return false
-	}
-	wasKept := first <= metas[0].Index && metas[0].Index-first >= k.cfg.Limits.TrailingEntries
-	return wasKept && first < k.firstKept()
 }
 
 // crowdsDisk reports whether the disk is short, and a snapshot would free a segment.

@@ -2,7 +2,8 @@ package node
 
 import (
 	"math"
-	"sync/atomic"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -94,28 +95,60 @@ func TestShortDiskIsCompactedEarly(t *testing.T) {
 	g.until("the full segment to be dropped", func() bool { return leader.Status().FirstIndex >= segments[1] })
 }
 
-// TestKeptEntriesAreDropped: a quiet node drops them when its disk runs short, and when their member is removed.
+// TestKeptEntriesAreDropped: a small store keeps only its last segment, and a quiet node drops that when the member is removed.
 func TestKeptEntriesAreDropped(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
-	var spare atomic.Int64
-	spare.Store(maxKeptBytes)
-	g.limit, g.spare = Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond}, spare.Load
+	g.limit = Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond}
 	leader := g.start("n1", true, false)
 	g.start("n2", false, true)
 	g.admit("n2")
 	g.stop("n2")
-	left := leader.Status().LastIndex
 	segments := g.fillSegment(leader)
 	g.outrun()
-	if first := leader.Status().FirstIndex; first > left {
-		t.Fatalf("the log begins at %d, and the member left at %d", first, left)
+	if first := leader.Status().FirstIndex; first != segments[1] {
+		t.Fatalf("the log begins at %d, and its last segment at %d", first, segments[1])
 	}
-	spare.Store(0)
-	g.until("the full segment to be dropped", func() bool { return leader.Status().FirstIndex == segments[1] })
 	g.must(leader.RemoveServer(t.Context(), "n2"))
 	g.until("the rest to be dropped", func() bool { return leader.Status().FirstIndex > segments[1] })
+}
+
+// TestRestartedFollowerDropsItsLog: it gets no entries, like one that waits for a snapshot, so raft can't take a snapshot.
+func TestRestartedFollowerDropsItsLog(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.limit = Limits{TrailingEntries: 5, SnapshotInterval: 100 * time.Millisecond}
+	leader, follower := g.start("n1", true, false), g.start("n2", false, true)
+	g.admit("n2")
+	follower.raftLog.Hold(0)
+	for range 10 {
+		g.must(g.put(leader, "k"))
+	}
+	g.agree()
+	g.must(follower.runner.takeSnapshot(t.Context()))
+	snapshot, _ := newestSnapshot(g, follower)
+	g.stop("n2")
+	g.mu.Lock()
+	g.loses = func(string, string) bool { return true }
+	g.mu.Unlock()
+	follower = g.start("n2", false, false)
+	g.until("only the trailing entries to stay", func() bool { return follower.Status().FirstIndex == snapshot.Index-5+1 })
+}
+
+// TestStrayFileDeletesNothing: raft-wal can't list its files, so the keeper doesn't know what may go.
+func TestStrayFileDeletesNothing(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.limit = Limits{TrailingEntries: 1, SnapshotInterval: 100 * time.Millisecond}
+	leader, stray := g.start("n1", true, false), filepath.Join(g.dir, "n1", raftDir, "wal", "copy.wal")
+	g.must(os.WriteFile(stray, nil, 0o600))
+	g.outrun()
+	if first := leader.Status().FirstIndex; first != 1 || !g.log.holds("the log is not compacted") {
+		t.Fatalf("the log begins at %d, or nobody was warned", first)
+	}
+	g.must(os.Remove(stray))
+	g.until("the log to be compacted", func() bool { return leader.Status().FirstIndex > 1 })
 }
 
 func TestKeptEntriesAreBounded(t *testing.T) {
@@ -127,19 +160,21 @@ func TestKeptEntriesAreBounded(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		mark, transfer uint64
-		spare          int64
+		store, spare   int64
 		want           uint64
 	}{
-		"nobody needs any":          {none, none, plenty, none},
-		"a short absence":           {2050, none, plenty, 2050},
-		"a long absence":            {150, none, plenty, 1700},
-		"a long transfer":           {0, 250, plenty, 250},
-		"an absence and a transfer": {2050, 3000, plenty, 2050},
-		"a transfer, a short disk":  {0, 250, 8 * raftlog.SegmentSize, 1300},
-		"an absence, a low disk":    {2050, none, -24 * raftlog.SegmentSize, 2900},
-		"a full disk":               {0, 250, -64 * raftlog.SegmentSize, 3200},
+		"nobody needs any":          {none, none, plenty, plenty, none},
+		"a short absence":           {2050, none, plenty, plenty, 2050},
+		"a long absence":            {150, none, plenty, plenty, 1700},
+		"a store of 1 GiB":          {150, none, 1 << 30, plenty, 2900},
+		"a store of 2 MiB":          {150, none, 2 << 20, plenty, 3200},
+		"a long transfer":           {0, 250, 2 << 20, plenty, 250},
+		"an absence and a transfer": {2050, 3000, plenty, plenty, 2050},
+		"a transfer, a short disk":  {0, 250, plenty, 8 * raftlog.SegmentSize, 1300},
+		"an absence, a low disk":    {2050, none, plenty, -24 * raftlog.SegmentSize, 2900},
+		"a full disk":               {0, 250, plenty, -64 * raftlog.SegmentSize, 3200},
 	} {
-		if got := firstAffordable(c.mark, c.transfer, segments, c.spare); got != c.want {
+		if got := firstAffordable(c.mark, c.transfer, segments, c.store, c.spare); got != c.want {
 			t.Errorf("%s: entries stay from %d on, want %d", name, got, c.want)
 		}
 	}

@@ -30,6 +30,9 @@ func TestNewMemberStartsFromASnapshot(t *testing.T) {
 	if first := fresh.Status().FirstIndex; received.Load() != 1 || first <= before {
 		t.Errorf("it got %d snapshots and the log from %d on, but joined after %d", received.Load(), first, before)
 	}
+	if g.log.holds("failed to get log") {
+		t.Error("a healthy join logged a warning")
+	}
 }
 
 func TestNewMemberSurvivesABrokenTransfer(t *testing.T) {

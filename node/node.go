@@ -169,7 +169,7 @@ func (n *Node) connectParts() {
 		leaderContext: &n.follower.leader, halt: n.halt, restart: make(chan *raft.SnapshotMeta, 1),
 	}
 	n.runner.keeper = logKeeper{
-		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, snapshots: n.snapshots, takeSnapshot: n.runner.takeSnapshot,
+		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, takeSnapshot: n.runner.takeSnapshot,
 	}
 	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store}
 	n.machine.restored = n.runner.restored

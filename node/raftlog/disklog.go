@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -35,6 +36,7 @@ type diskLog struct {
 	writes   atomic.Uint64
 	panicked atomic.Bool
 	holds    holds
+	deleting sync.Mutex // a compaction may run while raft empties the log
 }
 
 // openDisk opens the entries in a directory, or makes an empty log.
@@ -163,11 +165,16 @@ func (l *diskLog) StoreLogs(entries []*raft.Log) error {
 
 // DeleteRange removes the end of the log, or what no hold keeps of its beginning.
 func (l *diskLog) DeleteRange(first, last uint64) error {
+	l.deleting.Lock()
+	defer l.deleting.Unlock()
 	return l.watch("truncate", func() error {
 		begin, err1 := l.FirstIndex()
 		end, err2 := l.LastIndex()
 		if err := errors.Join(err1, err2); err != nil {
 			return err
+		}
+		if first > end { // the log was emptied after the caller looked at it
+			return nil
 		}
 		if last >= end {
 			left := uint64(0)
@@ -177,8 +184,12 @@ func (l *diskLog) DeleteRange(first, last uint64) error {
 			if err := l.end.lower(left); err != nil { // first: it must never say more than is stored
 				return err
 			}
-		} else if last = l.holds.firstKept(last+1) - 1; last < first {
-			return nil
+		} else {
+			kept := l.holds.firstKept(last + 1)
+			if kept <= first {
+				return nil
+			}
+			last = kept - 1
 		}
 		return l.call(func() error { return l.WAL.DeleteRange(first, last) })
 	})

@@ -101,3 +101,22 @@ func TestLogStoresTruncated(t *testing.T) {
 		}
 	}
 }
+
+// A compaction may arrive just after raft has emptied the log for a snapshot.
+func TestLateCompactionLeavesAnEmptyLogIntact(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l, err := openTestDisk(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(l.StoreLogs([]*raft.Log{{Index: 5}, {Index: 6}}), l.DeleteRange(5, 6), l.DeleteRange(5, 5), l.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if l, err = openTestDisk(dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+}

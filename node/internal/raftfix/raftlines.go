@@ -16,11 +16,12 @@ func raftLines(log *slog.Logger) quiet.Library {
 	}
 }
 
-// peerEvents are what raft says of a peer that ends or restarts, again and again while it is away.
+// peerEvents are what raft says of a peer that joins, ends or restarts, again and again while it is away.
 var peerEvents = []string{
 	"failed to accept connection",
 	"failed to appendEntries to",
 	"failed to decode incoming command",
+	"failed to get log", // the peer needs a snapshot; an entry that can't be read ends the node
 	"failed to heartbeat to",
 	"failed to make requestVote RPC",
 	"peer has newer term, stopping replication",
@@ -45,7 +46,6 @@ var raftEvents = []string{
 	"failed to contact",
 	"failed to contact quorum of nodes, stepping down",
 	"failed to copy snapshot",
-	"failed to get log",
 	"failed to get previous log",
 	"failed to install snapshot",
 	"failed to persist vote",
