@@ -1,6 +1,8 @@
 COMMIT = $$(git rev-parse --short HEAD)$$(git diff --quiet HEAD -- '*.go' go.mod || echo +)
 OUT ?= $(TOOLS)/bench.json
 LARGE := $(if $(FULL),--secrets 1000000 --rows 10000000)
+# Adds 2 ms to every sync of a command and its children, as a network disk would.
+SLOW_SYNCS := strace --seccomp-bpf -fqq -o /dev/null -e signal=none -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=2000
 
 .PHONY: bench-tables
 bench-tables: build
@@ -11,12 +13,16 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
 
 .PHONY: bench-release
-bench-release: $(TOOLS)/releases/be20b319/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.5.0's; a release needs ratios of at least 0.95
+bench-release: $(TOOLS)/releases/be20b319/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.5.0's; a release needs ratios of at least 0.95 (needs strace)
 	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release.json $(FLAGS)
+	$(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-kv.json $(FLAGS)
+	@echo "With 2 ms added to every sync:"
+	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
 .PHONY: bench-vault
-bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into docs/performance.md and its chart (needs Linux and micromamba)
+bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into docs/performance.md and its chart (needs Linux, strace and micromamba)
 	$(ISOLATED) $(TOOLS)/bench-tables vault --vault $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-vault.json $(FLAGS)
+	$(ISOLATED) $(SLOW_SYNCS) $(TOOLS)/bench-tables vault --vault $< --section vault-2ms --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-vault-2ms.json $(FLAGS)
 
 $(TOOLS)/vault-server/bin/vault:
 	micromamba create -y -q -p $(TOOLS)/vault-server -c conda-forge vault=2.0.1

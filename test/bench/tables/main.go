@@ -22,7 +22,8 @@ func main() {
 	defer stop()
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
-		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand())
+		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newReleaseKVCommand(),
+		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)

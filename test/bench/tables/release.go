@@ -16,6 +16,8 @@ import (
 // releaseGoal is the lowest acceptable ratio of a rate to the last release's.
 const releaseGoal = 0.95
 
+const lastRelease = "bin/releases/be20b319/hexrd"
+
 func newReleaseCommand() *cobra.Command {
 	var (
 		o        options
@@ -24,7 +26,7 @@ func newReleaseCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "release", Short: "Measure gets, puts and brokered requests beside those of a release, with both clusters loaded at once", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			rows, err := besideRelease(cmd.Context(), o, released)
+			rows, err := besideRelease(cmd.Context(), o, released, rivals.atOnce)
 			if err != nil {
 				return err
 			}
@@ -38,11 +40,11 @@ func newReleaseCommand() *cobra.Command {
 	}
 	o.add(cmd, 6*time.Second)
 	o.addRounds(cmd)
-	cmd.Flags().StringVar(&released, "released", "bin/releases/be20b319/hexrd", "the released hexrd")
+	cmd.Flags().StringVar(&released, "released", lastRelease, "the released hexrd")
 	return cmd
 }
 
-func besideRelease(ctx context.Context, o options, released string) (_ []row, err error) {
+func besideRelease(ctx context.Context, o options, released string, measure func(rivals, context.Context) ([]row, error)) (_ []row, err error) {
 	var r rivals
 	if r.current, err = newRun(ctx, o); err != nil {
 		return nil, err
@@ -53,11 +55,17 @@ func besideRelease(ctx context.Context, o options, released string) (_ []row, er
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.released.close()) }()
+	rows, err := measure(r, ctx)
+	return append(rows, row{Name: "client errors", Value: float64(r.current.errors + r.released.errors)}.atMost(0)), err
+}
+
+// atOnce loads both clusters at the same time, so that a change in the machine's speed affects both alike.
+func (r rivals) atOnce(ctx context.Context) ([]row, error) {
 	if err := errors.Join(r.current.prepare(ctx), r.released.prepare(ctx)); err != nil {
 		return nil, err
 	}
 	for _, workload := range []string{bench.Get, bench.Put} { // in this order, so that no get waits for the puts' compactions
-		for range o.rounds {
+		for range r.current.rounds {
 			if err := r.round(ctx, workload); err != nil {
 				return nil, err
 			}
@@ -68,7 +76,6 @@ func besideRelease(ctx context.Context, o options, released string) (_ []row, er
 		r.row("put, 64 workers", "put", "/s", 1).atLeast(releaseGoal),
 		r.row("cluster CPU time per get", "get cpu", "us", 1000),
 		r.row("cluster allocations per get", "get alloc", "KiB", 1.0/1000/1024),
-		row{Name: "client errors", Value: float64(r.current.errors + r.released.errors)}.atMost(0),
 	}, nil
 }
 
@@ -98,7 +105,7 @@ func brokerBesideRelease(ctx context.Context, o options, released string) (_ []r
 	}, nil
 }
 
-// rivals are two clusters that get the same load at the same time, so that a change in the machine's speed affects both alike.
+// rivals are two clusters that get the same load.
 type rivals struct{ current, released *run }
 
 func (r rivals) round(ctx context.Context, workload string) error {

@@ -17,8 +17,8 @@ import (
 
 func newVaultCommand() *cobra.Command {
 	var (
-		o       options
-		program string
+		o                options
+		program, section string
 	)
 	cmd := &cobra.Command{
 		Use: "vault", Short: "Measure Vault and hexrd in turns, with one client on the KV routes of both", Args: cobra.NoArgs,
@@ -32,12 +32,16 @@ func newVaultCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if section != result.section { // the page has one chart
+				result.section, result.chart = section, nil
+			}
 			return o.write(result)
 		},
 	}
 	o.add(cmd, 3*time.Second)
 	o.addRounds(cmd)
 	cmd.Flags().StringVar(&program, "vault", "bin/vault-server/bin/vault", "the path of the vault program")
+	cmd.Flags().StringVar(&section, "section", "vault", "of the page")
 	return cmd
 }
 
@@ -70,11 +74,11 @@ func (r *run) besideVault(ctx context.Context, program string) (_ report, err er
 	if err != nil {
 		return report{}, err
 	}
-	ours, err := r.loginKV(ctx, vault.ca)
+	ours, err := r.filledKV(ctx)
 	if err != nil {
 		return report{}, err
 	}
-	if err := errors.Join(ours.fill(ctx), theirs.fill(ctx)); err != nil {
+	if err := theirs.fill(ctx); err != nil {
 		return report{}, err
 	}
 	for _, l := range kvLoads {
@@ -88,17 +92,22 @@ func (r *run) besideVault(ctx context.Context, program string) (_ report, err er
 	return r.vaultReport(vault.version), nil
 }
 
-// loginKV returns a client of hexrd's leader. Like Vault's client, it presents a token and no certificate.
-func (c *cluster) loginKV(ctx context.Context, ca []byte) (kvClient, error) {
+// filledKV writes the secrets, and returns a client of hexrd's leader. Like Vault's client, it presents a token and no certificate.
+func (c *cluster) filledKV(ctx context.Context) (kvClient, error) {
+	ca, caErr := os.ReadFile(c.agents[0].BundleFile)
 	cert, certErr := tls.LoadX509KeyPair(c.agents[0].CertFile, c.agents[0].KeyFile)
 	leader, leaderErr := bench.LeaderOf(ctx, c.nodes)
-	if err := errors.Join(certErr, leaderErr, c.set(ctx, map[string]string{"vault_api": "true"})); err != nil {
+	if err := errors.Join(caErr, certErr, leaderErr, c.set(ctx, map[string]string{"vault_api": "true"})); err != nil {
 		return kvClient{}, err
 	}
 	agent := kvClient{transport: keptConnections(ca), addr: c.nodes[leader].Addr}
 	agent.transport.TLSClientConfig.Certificates = []tls.Certificate{cert}
 	token, err := agent.newToken(ctx, "auth/cert/login", object{})
-	return kvClient{keptConnections(ca), agent.addr, token}, err
+	if err != nil {
+		return kvClient{}, err
+	}
+	kv := kvClient{keptConnections(ca), agent.addr, token}
+	return kv, kv.fill(ctx)
 }
 
 // loadKV keeps its result as "STORE LOAD".
