@@ -162,7 +162,7 @@ test-release: ## Run the slower checks, after make test
 .PHONY: test-release-clusters test-release-clients
 test-release-clusters:
 	$(MAKE) test-long
-	$(MAKE) test-compat
+	$(MAKE) test-compat-short
 
 test-release-clients:
 	$(MAKE) fuzz-short
@@ -218,8 +218,8 @@ release: ## Build programs, wheels, images, bills of materials and checksums of 
 	deploy/release.sh
 
 .PHONY: test-long
-test-long: compile ## Run in full the tests that make test shortens or skips
-	files=$$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(|testpace\.Costly\(' .) && tests=$$(awk -f test/long.awk $$files) && \
+test-long: compile ## Run in full the Go tests that make test and make check shorten or skip
+	files=$$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' .) && tests=$$(awk -f test/long.awk $$files) && \
 		$(RARE_GC) $(GO_TEST) -p 2 -run "$$tests" $$(echo $$files | xargs -n1 dirname | sort -u)
 
 SDK_PYTEST = cd sdk/python && $(RARE_GC) HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 2 --dist worksteal

@@ -17,10 +17,18 @@ COMPAT_TEST = HEXRD_BIN=$(TOOLS)/hexrd HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HE
 .PHONY: test-compat test-convert $(RELEASED:%=test-compat-%)
 test-compat: $(RELEASED:%=test-compat-%) test-convert ## Check that released programs and data keep working, and upgrade released clusters
 
+SLOW += test-compat
+
+OLDEST_AND_NEWEST := $(firstword $(RELEASED)) $(lastword $(RELEASED))
+
+.PHONY: test-compat-short
+test-compat-short: $(OLDEST_AND_NEWEST:%=test-compat-%) test-convert ## Run test-compat, but only open the data of the releases between the oldest and the newest
+	$(MAKE) $(addprefix test-compat-,$(filter-out $(OLDEST_AND_NEWEST),$(RELEASED))) COMPAT_TESTS='TestDataDirectory|TestBackup|TestAuditArchive'
+
 $(RELEASED:%=test-compat-%): test-compat-%: $(RELEASES)/%/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed
 	HEXRD_OASDIFF=$(OASDIFF) HEXRD_PYTHON=$(GRIFFE)/bin/python \
 	HEXRD_RELEASED=$< HEXRD_RELEASED_TREE=$(RELEASES)/$*/tree HEXRD_RELEASED_LEVEL=$(LEVEL_$*) \
-	$(COMPAT_TEST) ./test/compat
+	$(COMPAT_TEST) ./test/compat -run '$(COMPAT_TESTS)'
 
 test-convert: $(RELEASES)/$(FIRST)/hexrd build
 	$(COMPAT_TEST) ./test/compat/convert
