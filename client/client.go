@@ -83,7 +83,7 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 
 // openNode connects with the first call.
 func (c *Client) openNode(addr string) (*node, error) {
-	return newNode(c.ctx, addr, c.untilRenewal(c.dialer(addr, alpnGRPC)), c.untilRenewal(c.dialer(addr, alpnSession)))
+	return newNode(c.ctx, addr, c.untilRenewal(c.dialer(addr, alpnGRPC, &c.pacer)), c.untilRenewal(c.dialer(addr, alpnSession, &c.pacer)))
 }
 
 // Close ends all connections, and the calls and streams on them.

@@ -39,12 +39,12 @@ type host struct {
 }
 
 // dialer makes connections for one protocol.
-func (c *Client) dialer(addr, protocol string) dialer {
-	h := &host{addr: addr, resolver: c.cfg.resolver, tls: c.tls.Clone(), pacer: &c.pacer}
+func (c *Client) dialer(addr, protocol string, p *pacer) dialer {
+	h := &host{addr: addr, resolver: c.cfg.resolver, tls: c.tls.Clone(), pacer: p}
 	h.tls.NextProtos = []string{protocol}
 	h.tls.ServerName, _, _ = net.SplitHostPort(addr) // for proxies that look at it; the client checks the SPIFFE ID
 	return func(ctx context.Context) (net.Conn, error) {
-		if err := c.pacer.wait(ctx); err != nil {
+		if err := p.wait(ctx); err != nil {
 			return nil, err
 		}
 		conn, err := h.dial(ctx)

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -57,4 +59,21 @@ func TestOnlyCallsDial(t *testing.T) {
 			t.Errorf("%d dials; the call: %v; the stream: %v", dials.Load(), callErr, streamErr)
 		}
 	})
+}
+
+// An operator asks each node for its status just when some of them hang.
+func TestNodeStatusIsNotPaced(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Bool
+	node := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
+	node.EnableHTTP2 = true
+	node.StartTLS()
+	defer node.Close()
+	c := &Client{
+		ctx: t.Context(), tls: node.Client().Transport.(*http.Transport).TLSClientConfig,
+		pacer: pacer{strikes: 1, slowAt: time.Now(), nextDial: time.Now().Add(time.Hour)},
+	}
+	if _, err := c.NodeStatus(t.Context(), node.Listener.Addr().String()); !asked.Load() {
+		t.Errorf("the node was not asked: %v", err)
+	}
 }
