@@ -133,7 +133,7 @@ func TestRestartedFollowerDropsItsLog(t *testing.T) {
 	g.loses = func(string, string) bool { return true }
 	g.mu.Unlock()
 	follower = g.start("n2", false, false)
-	g.until("only the trailing entries to stay", func() bool { return follower.Status().FirstIndex == snapshot.Index-5+1 })
+	g.until("only the trailing entries to stay", func() bool { return follower.Status().FirstIndex == snapshot.LastLogIndex-5+1 })
 }
 
 // TestStrayFileDeletesNothing: raft-wal can't list its files, so the keeper doesn't know what may go.

@@ -35,7 +35,7 @@ func (d blockingDisk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.L
 
 func (d blockingDisk) StoreLogs(logs []*raft.Log) error {
 	for _, l := range logs {
-		if bytes.Contains(l.Data, []byte(blockedPath)) {
+		if bytes.Contains(l.Data, putOf(blockedPath).GetPut().GetSealed()) {
 			d.arrived <- l.Index
 			if err := <-d.result; err != nil {
 				return err
@@ -201,7 +201,7 @@ func TestCompactionWaitsForTheEntry(t *testing.T) {
 	compacted := inBackground(func() error { return leader.runner.takeSnapshot(t.Context()) })
 	w.until("the snapshot", func() bool { return leader.Counts().Snapshots > snapshots })
 	w.never("the log was compacted", func() bool { return len(compacted) > 0 || leader.Status().FirstIndex != first })
-	if snapshot, _ := newestSnapshot(w.group, leader); snapshot.Index >= w.index {
+	if snapshot, _ := newestSnapshot(w.group, leader); snapshot.LastLogIndex >= w.index {
 		t.Error("the snapshot is ahead of the disk")
 	}
 	w.commitsOnlyAfterwards()
