@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 )
 
@@ -108,7 +109,7 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err error) {
 	o := client.RotateOptions{Scope: form.Get("scope")}
 	if random {
-		o.Generate = client.Password(randomLength, "")
+		o.Generate = calls.UnlessFields(v.client, form.Get("path"), o.Scope, "", client.Password(randomLength, ""))
 	} else if o.Value, err = valueOf(form); err != nil {
 		return err
 	}

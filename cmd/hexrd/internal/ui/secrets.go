@@ -151,6 +151,14 @@ func (s secretView) Earlier() []*hexrv1.VersionInfo {
 	})
 }
 
+// LiveVersion returns the version that a write must expect, which is 0 once the current one is destroyed or has expired.
+func (s secretView) LiveVersion() uint64 {
+	if s.GetDestroyed() {
+		return 0
+	}
+	return s.GetVersion()
+}
+
 func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 	defer cancel()
