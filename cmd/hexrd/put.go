@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +27,8 @@ func newPutCommand() *cobra.Command {
 		Long: `Write a new version of a secret. The value is read from --file, from standard input, or
 from a hidden prompt on a terminal. It is never an argument, because other users could see
 that. If the value is a single line of text, its trailing newline and byte order mark are removed.
+The new version is a single value with only the labels that you give. The command warns you if
+that drops fields or labels.
 
 With --broker, no agent can read the value; programs started with "hexrd run" use it through
 a broker. A provisioner sets this, and the service, when writing the value:
@@ -85,10 +85,16 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.Judge(v).Kind == visibility.Plain {
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}
+				old, err := lookBeforeWrite(ctx, c, args[0], scope)
+				if err != nil {
+					return err
+				}
 				resp, err := targets.Put(ctx, c, args[0], value, opts)
 				if err != nil {
 					return err
 				}
+				warnOfDroppedFields(cmd, old)
+				warnOfDroppedLabels(cmd, old, opts.Metadata)
 				targets.WarnOfDropped(cmd.ErrOrStderr(), args[0], opts.Binding, resp.GetBinding())
 				if opts.Scope != "" {
 					noteFirstSecret(ctx, cmd, c, resp)
@@ -136,26 +142,23 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
 }
 
-// noteFirstSecret says so if an agent has only the secret that was just put. Nobody registers agents, so a put for a mistyped
-// name succeeds.
+// noteFirstSecret says so if an agent's scope has only the secret that was just put. Nobody registers agents, so a put for a mistyped
+// name succeeds. It does not look at the scopes of roles.
 func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, put *hexrv1.PutResponse) {
-	_, owner, _ := strings.Cut(put.GetScope(), "/agent/")
-	if put.GetVersion() != 1 || strings.Count(owner, "/") != 2 { // a tenant's scope is TENANT/*
+	id, agent := hexrv1.SplitID(put.GetScope()), shortScope(put.GetScope())
+	if put.GetVersion() != 1 || id.Agent == "" || put.GetScope() != id.Scope() {
 		return
 	}
-	if path.Dir(owner) == projectOf(cmd) { // nobody typed its name
+	if agent == projectOf(cmd) { // nobody typed its name
 		return
 	}
-	agentScope := strings.TrimSuffix(put.GetScope(), path.Base(owner)) + "*"
-	for _, scope := range slices.Compact([]string{agentScope, put.GetScope()}) {
-		for s, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 2, IncludeDeleted: true}) {
-			if err != nil || s.GetPath() != put.GetPath() || s.GetScope() != put.GetScope() { // an error doesn't undo the put
-				return
-			}
+	for s, err := range c.List(ctx, client.ListOptions{Scope: put.GetScope(), PageSize: 2, IncludeDeleted: true}) {
+		if err != nil || s.GetPath() != put.GetPath() { // an error doesn't undo the put
+			return
 		}
 	}
-	cmd.PrintErrf("hexrd: the agent %s has no other secret. If its name is mistyped, run `hexrd destroy %s --all --scope '%s'`\n",
-		path.Dir(owner), put.GetPath(), put.GetScope())
+	cmd.PrintErrf("hexrd: this is the only secret in the scope %s/*. If the agent's name is mistyped, run `hexrd destroy %s --all --scope '%s'%s`\n",
+		agent, put.GetPath(), put.GetScope(), callerFlags(cmd))
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {

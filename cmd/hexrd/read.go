@@ -128,10 +128,37 @@ func newDescribeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(s, "path     %s\nscope    %s\nversion  %d, %s\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %s\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s%s",
+			if o.json {
+				return o.object(s)
+			}
+			return o.one(s, "path     %s\nscope    %s\nversion  %d, %s\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %s\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s%s%s%s",
 				s.GetPath(), s.GetScope(), s.GetVersion(), visibility.Of(s), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), pairsText(s.GetMetadata()),
-				rotationText(s), when(s.GetExpiresAt()), targets.Text(s.GetBinding(), "\n         "), roleText(s.GetRole()), limitLines(s))
+				rotationText(s), when(s.GetExpiresAt()), targets.Text(s.GetBinding(), "\n         "), roleText(s.GetRole()), limitLines(s),
+				fieldsLine(s), stagedLine(ctx, c, s))
 		})
+}
+
+func fieldsLine(s *hexrv1.SecretInfo) string {
+	if !s.GetObject() {
+		return ""
+	}
+	return "\nfields   yes; the value is a JSON object"
+}
+
+// stagedLine shows the version that an unfinished rotation has staged. The rest of a description is useful without it, so an error
+// only becomes part of the line.
+func stagedLine(ctx context.Context, c *client.Client, s *hexrv1.SecretInfo) string {
+	history, err := c.Versions(ctx, s.GetPath(), s.GetScope())
+	if err != nil {
+		return "\nstaged   unknown: " + hexrv1.Printable(err.Error())
+	}
+	for _, v := range history.GetVersions() {
+		// After a put, the version stays pending, but no rotation can finish with it.
+		if v.GetPending() && v.GetVersion() > s.GetVersion() {
+			return fmt.Sprintf("\nstaged   version %d, since %s; its rotation has not finished", v.GetVersion(), when(v.GetCreatedAt()))
+		}
+	}
+	return ""
 }
 
 // pairsText shows labels or settings as NAME=VALUE, sorted by name.

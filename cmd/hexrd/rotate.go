@@ -14,6 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
@@ -31,7 +32,8 @@ old version. Afterwards, the old version stays readable by number for the --grac
 
 The new value is random (--bytes, or --length and --alphabet), or is read as for "hexrd put".
 --verify runs a command with the new value on its standard input. If the command fails, the
-new version is discarded.
+new version is discarded. A rotation stores a single value, so the command refuses a random
+one for a secret that has fields.
 
 If the command has set the password but cannot confirm that it works, it should exit with 75.
 That interrupts the rotation, as do the signals HUP, INT, TERM and KILL. After --lease expires,
@@ -63,9 +65,17 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 				if verify != "" {
 					opts.Verify = verifyBy(cmd, verify, interrupt)
 				}
+				if opts.Generate != nil {
+					opts.Generate = calls.UnlessFields(c, args[0], scope, callerFlags(cmd), opts.Generate)
+				}
+				old, err := lookBeforeWrite(ctx, c, args[0], scope)
+				if err != nil {
+					return err
+				}
 				if err := rotate(ctx, c, recorderOf(cmd), o, args[0], opts); err != nil {
 					return err
 				}
+				warnOfDroppedFields(cmd, old)
 				warnOfShadows(ctx, cmd, c, args[0], scope)
 				return nil
 			})

@@ -190,7 +190,7 @@ var importStories = map[string][]importStep{
 		{"DB=postgres://app:db-real-password@db.acme.example/shop", "import --allow-host db.acme.example; import", `1 added.* trial login .* exit 0 .* 1 unchanged.* sent only to DB postgresql://app@db.acme.example`},
 	},
 	"put": {
-		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
+		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `only secret in the scope dev/put/.* sk-12345678$`},
 		{"\xff\xfek\x00\r\x00\n\x00", "provisioner put B <.env; agent get B", `^B: version 1 .* k$`},
 		{"key \n\n", "agent put D <.env", `spaces or blank lines`},
 		{"\xff\xfe\x81\x93", "agent put C <.env; agent get C | cmp - .env && echo same", `byte order mark.* same$`},
