@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Callable
+from datetime import timedelta
 
 import pytest
 
@@ -120,3 +121,10 @@ def test_the_rotator_awaits_its_callbacks(vault: VaultClient) -> None:
 
     with Rotator(vault, on_rotate=hear, on_error=hear).add("K", generators.key()).add("missing", generators.key()):
         eventually(lambda: heard == {Rotated, NotFoundError})
+
+
+def test_a_put_and_a_rollback_restart_the_schedule(vault: VaultClient) -> None:
+    vault.put("K", "v", rotation="90d")
+    for write in (lambda: vault.put("K", "w"), lambda: vault.rollback("K")):
+        write()
+        assert vault.set_rotation("K", "90d") == vault.get_secret("K").created_at + timedelta(days=90)

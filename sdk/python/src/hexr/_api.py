@@ -296,6 +296,10 @@ def whoami() -> Request[Identity]:
     return Request("GET", "/v1/whoami", lambda data: Identity(str(data["spiffe_id"]), str(data["taken_for"])))
 
 
+def is_provisioner() -> Request[bool]:
+    return Request("GET", "/v1/whoami", lambda data: data.get("class") == "provisioner")
+
+
 def require_level(level: int) -> Request[None]:
     """Fails if the cluster is below a feature level."""
     return Request("POST", "/v1/cluster/level:require", lambda _: None, json.dumps({"level": level}).encode())

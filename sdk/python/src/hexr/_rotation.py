@@ -12,6 +12,7 @@ from typing import Any
 
 from . import _annotations, _api
 from ._api import Duration, Request, duration
+from ._apply import exit_status
 from ._deprecated import RotationOptions
 from ._retry import transient
 from ._secret import Secret
@@ -19,6 +20,7 @@ from .errors import HexrError, InvalidRequestError, UnavailableError, VerifyErro
 
 Generate = Callable[[], str | bytes]
 Verify = Callable[[Secret], object]  # coroutine functions, too
+Apply = Callable[[Secret], object]
 AsyncGenerate = Callable[[], str | bytes | Awaitable[str | bytes]]
 
 ABORT_TIMEOUT = 5.0  # seconds to give a lease back; else it ends by itself
@@ -51,22 +53,24 @@ class Plan:
         verify: Verify | None,
         grace: Duration | None,
         lease: float,
+        apply: Apply | None = None,
     ) -> None:
         self._metadata: Mapping[str, str] = {}  # of the new version; if empty, it keeps that of the current one
         if isinstance(generate, RotationOptions):
             self._metadata, scope = generate.metadata, generate.scope or scope
             generate = generate.generate
         self.level = 1 if self._metadata else 0  # the feature level that it needs
-        _check_functions(generate, verify, path)
+        _check_functions(generate, verify, apply, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease must be a number of seconds from 1 to 3600", path=path)
         self.path, self.scope, self.lease = path, scope, lease
         self.generate: AsyncGenerate = generate
-        self.verify = verify
+        self.verify, self.apply = verify, apply
         self._grace = None if grace is None else duration(grace)
         self.generation = self.pending = 0
         self.resumed = False
-        self.maybe_in_use = False  # verify may have given the staged value to its service, and has not rejected it
+        self.maybe_in_use = False  # the service may have the staged value, so an abort could lose it
+        self.applied = 0  # the version that apply got, until repair has found no newer one
 
     def begin(self) -> Request[None]:
         """Takes the lease."""
@@ -120,7 +124,7 @@ class Plan:
         return Rotated(data["path"], data["scope"], int(data["version"]), int(data["previous"]), until, self.resumed)
 
 
-def _check_functions(generate: object, verify: object, path: str) -> None:
+def _check_functions(generate: object, verify: object, apply: object, path: str) -> None:
     """Refuses what a rotation could not call. A TypeError from verify would count as a verdict, and destroy a staged value."""
     if not _takes(generate):
         text = "generate must be a function without parameters that returns the value: use `put` to store an existing value"
@@ -128,10 +132,12 @@ def _check_functions(generate: object, verify: object, path: str) -> None:
     if verify is not None and not _takes(verify, None):
         text = "verify must be a function with one parameter, the new Secret: pass a grace period by name, as grace="
         raise InvalidRequestError(text, path=path)
-    if inspect.isgeneratorfunction(verify) or inspect.isasyncgenfunction(verify):
-        raise InvalidRequestError(
-            "verify is a generator, so calling it would not run it: use return instead of yield", path=path
-        )
+    if apply is not None and not _takes(apply, None):
+        raise InvalidRequestError("apply must be a function with one parameter, the new Secret", path=path)
+    for name, function in (("verify", verify), ("apply", apply)):
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            text = f"{name} is a generator, so calling it would not run it: use return instead of yield"
+            raise InvalidRequestError(text, path=path)
 
 
 def _takes(function: Any, *args: object) -> bool:
@@ -149,6 +155,8 @@ def generated(path: str, value: object) -> Secret | HexrError:
     frames of what is raised here would hold the value."""
     if not isinstance(value, (str, bytes, bytearray)):
         return InvalidRequestError(f"generate must return bytes or a str, not {type(value).__name__}", path=path)
+    if not value:
+        return InvalidRequestError("generate returned an empty value", path=path)
     try:
         raw = _api.encode(value)
     except HexrError as err:
@@ -164,16 +172,19 @@ def verify_failure(err: Exception, path: str) -> HexrError:
     return _rejected(type(err).__name__, path)
 
 
-def _rejected(kind: str, path: str) -> VerifyError:
+def _rejected(kind: str, path: str, returned: str = "a false value") -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
-    how = kind or "it returned a false value"
+    how = kind or f"it returned {returned}"
     return VerifyError(
         f"the new version did not pass its test ({how}): the old version remains current", path=path, kind=kind
     )
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:
-    """A test passes if it returns nothing, or something true. So a count of 0 rows fails it, as False does."""
+    """A test passes if it returns nothing, or something true. So a count of 0 rows fails it, as False does.
+    A failed process is true, but fails it too."""
+    if exit_status(verdict):
+        return _rejected("", path, "a failed process")
     return None if verdict is None or verdict else _rejected("", path)
 
 

@@ -6,6 +6,7 @@ import contextlib
 import contextvars
 import functools
 import logging
+import random
 import threading
 import time
 from collections.abc import Callable
@@ -14,9 +15,11 @@ from types import TracebackType
 
 from . import _deprecated, _fork, _threads
 from ._api import Duration
+from ._apply import newest
 from ._events import Change
 from ._retry import backoff
-from ._rotation import Generate, NotDue, Plan, Rotated, Verify
+from ._rotation import Apply, Generate, NotDue, Plan, Rotated, Verify
+from ._sync.apply import refuse_provisioner
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError
@@ -25,6 +28,9 @@ _log = logging.getLogger("hexr")
 
 _TRIES = 8  # of a rotation, until the next time that it is looked for
 _LOOK = 3600.0  # seconds between looks for what is overdue, beside its events
+_LOOK_STAGED = 60.0  # mean seconds between looks for staged versions, which have no event; each look is an audit row
+_LONGEST = 300.0  # seconds between tries
+_LONGEST_APPLY = 30.0  # the same with apply, since the current version may not log in meanwhile
 
 
 @dataclass
@@ -42,6 +48,9 @@ class Rotator:
     5 min, and then at the next look. ``on_error`` gets what went wrong; the log has its kind alone.
     ``on_rotate`` gets what was done. A forked child has none that runs. ``scope`` is that of all its
     secrets: by default the agent's, and a provisioner has to name one.
+
+    For a secret with ``apply``, it also looks for a staged version at its start and about once a minute. It retries that
+    rotation until it is finished, with pauses from 1 s to about 30 s, even if the secret is not due.
     """
 
     def __init__(
@@ -56,11 +65,14 @@ class Rotator:
             raise InvalidRequestError("a Rotator runs in its own thread: pass it a VaultClient, even in an async program")
         self._client, self._scope, self._on_rotate, self._on_error = client, scope, on_rotate, on_error
         self._plans: dict[str, Callable[[], Plan]] = {}  # each rotation needs a new one
+        self._with_apply: set[str] = set()
         self._reset()
         _fork.register(self)
 
     def _reset(self) -> None:
         self._due: dict[str, _Due] = {}
+        self._staged: set[str] = set()  # at the last look
+        self._applied: dict[str, int] = {}  # Plan.applied of each secret's last try
         self._stop = threading.Event()
         self._thread: threading.Thread | None = None
         self._watch: Watch | None = None
@@ -73,14 +85,19 @@ class Rotator:
         verify: Verify | None = None,
         grace: Duration | None = None,
         *,
+        apply: Apply | None = None,
         lease: float = 30.0,
     ) -> Rotator:
-        """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
+        """Adds a secret, with the arguments of VaultClient.rotate. Call it before the start."""
         if self._thread is not None:
             raise InvalidRequestError("call add() before starting the rotator", path=path)
-        plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease)
+        plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease, apply)
         plan()  # raises for a bad function or lease now, and not when the secret is due
         self._plans[path] = plan
+        if apply is None:
+            self._with_apply.discard(path)
+        else:
+            self._with_apply.add(path)
         return self
 
     def start(self) -> Rotator:
@@ -129,11 +146,11 @@ class Rotator:
             except HexrError as err:
                 self._failed(err)
             failed += 1
-            stop.wait(_pause(failed))
+            stop.wait(_pause(failed, _LONGEST_APPLY if self._with_apply else _LONGEST))
 
     def _follow(self, watch: Watch, stop: threading.Event) -> None:
         """Bookmarks come every 2 s: what is due then, and not before, is tried again."""
-        look = 0.0
+        look = look_staged = 0.0
         for change in watch:
             if self._has_ended(stop):
                 return
@@ -141,6 +158,9 @@ class Rotator:
             if change.kind == "resync" or now >= look:
                 look = now + _LOOK
                 self._look()
+            if now >= look_staged:
+                look_staged = now + _LOOK_STAGED * random.uniform(0.5, 1.5)
+                self._look_for_staged()
             self._note(change)
             for path in [path for path, due in self._due.items() if now >= due.at]:
                 if self._has_ended(stop):
@@ -155,22 +175,39 @@ class Rotator:
         for path in self._plans:
             try:
                 self._client.versions(path, scope=self._scope)
+                if path in self._with_apply:
+                    refuse_provisioner(self._client._transport, path)  # pyright: ignore[reportPrivateUsage]
             except (NotFoundError, AccessDeniedError, InvalidRequestError) as err:  # a mistyped path never becomes due
                 self._failed(err)
         for path in self._client.list(scope=self._scope, overdue=True):
             if path in self._plans:
                 self._due[path] = _Due(0.0)
 
-    def _rotate(self, path: str) -> None:
-        due = self._due[path]
+    def _look_for_staged(self) -> None:
+        self._staged = set(filter(self._is_staged, self._with_apply))
+        for path in self._staged:
+            self._due.setdefault(path, _Due(0.0))
+
+    def _is_staged(self, path: str) -> bool:
         try:
-            rotated = self._client._rotate(self._plans[path](), overdue=True)  # pyright: ignore[reportPrivateUsage]
+            version = newest(self._client.versions(path, scope=self._scope))
+        except (NotFoundError, AccessDeniedError, InvalidRequestError):  # _look reports these
+            return False
+        return version is not None and version.pending
+
+    def _rotate(self, path: str) -> None:
+        due, plan = self._due[path], self._plans[path]()
+        plan.applied = self._applied.pop(path, 0)
+        try:
+            rotated = self._client._rotate(plan, overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]
         except Exception as err:
+            self._applied[path] = plan.applied
             due.failed += 1
-            due.at = time.monotonic() + _pause(due.failed)
-            if due.failed >= _TRIES:
+            due.at = time.monotonic() + _pause(due.failed, _LONGEST if plan.apply is None else _LONGEST_APPLY)
+            unfinished = path in self._staged or plan.applied != 0
+            if due.failed >= _TRIES and not unfinished:
                 del self._due[path]
             if not isinstance(err, RotatingError):  # another rotator is at work, which is no failure
                 self._failed(err)
@@ -191,5 +228,5 @@ class Rotator:
                 _threads.result(self._on_error(err))
 
 
-def _pause(failed: int) -> float:
-    return backoff(failed - 1, first=1.0, longest=300.0)
+def _pause(failed: int, longest: float) -> float:
+    return backoff(failed - 1, first=1.0, longest=longest)

@@ -44,8 +44,8 @@ class RotatingError(VersionConflictError):
 
 
 class VerifyError(HexrError):
-    """A rotation's new version did not pass its test, and was discarded. ``kind`` is the class
-    of what the test raised, or empty if it raised nothing; what that said might quote the value."""
+    """A rotation's ``verify`` or ``apply`` failed. With ``apply`` the new version stays staged; otherwise it was discarded.
+    ``kind`` is the class of what the function raised, or empty. Its message is left out, since it might quote the value."""
 
     def __init__(self, message: str, *, kind: str = "", **fields: str) -> None:
         super().__init__(message, **fields)

@@ -2,7 +2,7 @@
 
 from hexr.vault import generators, rotate
 
-rotate("db/password", generators.password(32), verify=can_log_in)
+rotate("db/password", generators.password(32), apply=set_password, verify=can_log_in)
 """
 
 from __future__ import annotations

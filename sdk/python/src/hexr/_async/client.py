@@ -33,7 +33,7 @@ from .._cloud.role import CloudToken, issue
 from .._retry import backoff
 from .._roles import placeholders
 from .._roles.clients import ClientRole
-from .._rotation import AsyncGenerate, Plan, Rotated, Verify
+from .._rotation import Apply, AsyncGenerate, Plan, Rotated, Verify
 from .._secret import Secret
 from .._secret_request import SecretRequest
 from .._spiffe import Declared, Identity
@@ -307,24 +307,30 @@ class AsyncVaultClient:
         verify: Verify | None = None,
         grace: Duration | None = None,
         *,
+        apply: Apply | None = None,
         scope: str | None = None,
         on_rotate: Callable[[Rotated], object] | None = None,
         lease: float = 30.0,
     ) -> Rotated:
-        """Makes a new version, tests it, and makes it current; until then everybody reads the
-        old one, which stays readable by its number for ``grace`` (24 h). The metadata stays.
+        """Stages a new version, sets it at its service, tests it, and makes it current. The metadata stays.
 
-            await vault.rotate("db/password", generators.password(32), verify=can_log_in, grace="1h")
+            await vault.rotate("db/password", generators.password(32), apply=set_password, verify=can_log_in)
 
-        ``generate`` makes the value, once no other rotator can be at work, and not at all where
-        one that went away had made one that passes. ``verify`` gets the new Secret before anybody
-        else, and raises or returns something false where it is no good: VerifyError, and the old one stays.
-        ``on_rotate`` is called when the new one is current; what it raises takes nothing back.
+        generate: returns the new value, which must not be empty.
+        apply: sets the new Secret at the service, and must be safe to repeat. It fails by raising, or by returning False or
+            a failed process. Provisioners cannot use it.
+        verify: tests the new Secret. It fails like apply, and also by returning any false value other than None.
+        grace: how long the old version stays readable by its number; 24 h by default.
+        on_rotate: is called when the new version is current. An error from it undoes nothing.
+        lease: the seconds for which an unfinished rotation blocks the next one.
 
-        It may be called by any number of processes: one works, the others get RotatingError, for
-        at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
-        between; that stays. The three may be coroutine functions."""
-        rotated = await self._rotate(Plan(path, scope, generate, verify, grace, lease))
+        The functions may be coroutine functions. If apply or verify fails, rotate raises VerifyError and the old version
+        stays current. With apply, the new version stays staged: the next rotation verifies it, and applies it again if that
+        fails or there is no verify. Without apply, it is discarded.
+
+        Raises RotatingError while another rotation has the lease, and VersionConflictError after a put in between, which wins.
+        """
+        rotated = await self._rotate(Plan(path, scope, generate, verify, grace, lease, apply))
         if on_rotate is not None:
             await _tasks.result(on_rotate(rotated))
         return rotated

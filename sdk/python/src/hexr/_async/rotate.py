@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING
 
 from .. import _tasks
+from .._apply import how_to_finish, with_advice
 from .._retry import transient
 from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
@@ -18,6 +19,7 @@ from ..errors import (
     VerifyError,
     VersionConflictError,
 )
+from .apply import apply_staged, refuse_provisioner, repair
 from .level import require_level
 
 if TYPE_CHECKING:
@@ -29,6 +31,27 @@ async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -
     It finishes an interrupted rotation even then: the service may already have the staged value."""
     if plan.level:  # before generate has made a key that a refusal would lose
         await require_level(transport, plan.level)
+    if plan.apply is None:
+        return await _under_lease(transport, plan, overdue)
+    await refuse_provisioner(transport, plan.path)
+    if plan.applied:  # by a Rotator's previous try
+        await repair(transport, plan)
+    try:
+        return await _under_lease(transport, plan, overdue)
+    except HexrError as err:
+        raise await _after_failure(transport, plan, err) from None
+
+
+async def _after_failure(transport: AsyncTransport, plan: Plan, err: HexrError) -> HexrError:
+    """Repairs what a late apply has overwritten, and returns the error for the caller."""
+    if plan.applied and not transient(err) and await repair(transport, plan):
+        return with_advice(err, "Another version replaced this one meanwhile, and the service now has that version")
+    if plan.maybe_in_use and not isinstance(err, VersionConflictError):
+        return with_advice(err, how_to_finish(plan.pending, plan.lease))
+    return err
+
+
+async def _under_lease(transport: AsyncTransport, plan: Plan, overdue: bool) -> Rotated:
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):
@@ -71,16 +94,24 @@ class _Lease:
 
 
 async def _finish(transport: AsyncTransport, plan: Plan, lease: _Lease) -> Rotated:
-    if not (plan.resumed and await _staged_passes(transport, plan)):
-        lease.check()
-        secret = generated(plan.path, await _tasks.result(plan.generate()))
-        if isinstance(secret, HexrError):
-            raise secret
-        lease.check()
-        await _verify(plan.verify, await transport.call(plan.stage(secret)))
+    if plan.apply is not None:
+        secret = await transport.call(plan.staged_before()) if plan.resumed else await _stage(transport, plan, lease)
+        plan.maybe_in_use = True
+        await apply_staged(transport, plan, secret)
+    elif not (plan.resumed and await _staged_passes(transport, plan)):
+        await _verify(plan.verify, await _stage(transport, plan, lease))
         plan.maybe_in_use = True
     lease.check()
     return await transport.call(plan.commit())
+
+
+async def _stage(transport: AsyncTransport, plan: Plan, lease: _Lease) -> Secret:
+    lease.check()
+    secret = generated(plan.path, await _tasks.result(plan.generate()))
+    if isinstance(secret, HexrError):
+        raise secret
+    lease.check()
+    return await transport.call(plan.stage(secret))
 
 
 async def _staged_passes(transport: AsyncTransport, plan: Plan) -> bool:

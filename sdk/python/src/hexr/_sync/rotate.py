@@ -8,6 +8,7 @@ import time
 from typing import TYPE_CHECKING
 
 from .. import _threads
+from .._apply import how_to_finish, with_advice
 from .._retry import transient
 from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
@@ -19,6 +20,7 @@ from ..errors import (
     VerifyError,
     VersionConflictError,
 )
+from .apply import apply_staged, refuse_provisioner, repair
 from .level import require_level
 
 if TYPE_CHECKING:
@@ -30,6 +32,27 @@ def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
     It finishes an interrupted rotation even then: the service may already have the staged value."""
     if plan.level:  # before generate has made a key that a refusal would lose
         require_level(transport, plan.level)
+    if plan.apply is None:
+        return _under_lease(transport, plan, overdue)
+    refuse_provisioner(transport, plan.path)
+    if plan.applied:  # by a Rotator's previous try
+        repair(transport, plan)
+    try:
+        return _under_lease(transport, plan, overdue)
+    except HexrError as err:
+        raise _after_failure(transport, plan, err) from None
+
+
+def _after_failure(transport: Transport, plan: Plan, err: HexrError) -> HexrError:
+    """Repairs what a late apply has overwritten, and returns the error for the caller."""
+    if plan.applied and not transient(err) and repair(transport, plan):
+        return with_advice(err, "Another version replaced this one meanwhile, and the service now has that version")
+    if plan.maybe_in_use and not isinstance(err, VersionConflictError):
+        return with_advice(err, how_to_finish(plan.pending, plan.lease))
+    return err
+
+
+def _under_lease(transport: Transport, plan: Plan, overdue: bool) -> Rotated:
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
@@ -72,16 +95,24 @@ class _Lease:
 
 
 def _finish(transport: Transport, plan: Plan, lease: _Lease) -> Rotated:
-    if not (plan.resumed and _staged_passes(transport, plan)):
-        lease.check()
-        secret = generated(plan.path, _threads.result(plan.generate()))
-        if isinstance(secret, HexrError):
-            raise secret
-        lease.check()
-        _verify(plan.verify, transport.call(plan.stage(secret)))
+    if plan.apply is not None:
+        secret = transport.call(plan.staged_before()) if plan.resumed else _stage(transport, plan, lease)
+        plan.maybe_in_use = True
+        apply_staged(transport, plan, secret)
+    elif not (plan.resumed and _staged_passes(transport, plan)):
+        _verify(plan.verify, _stage(transport, plan, lease))
         plan.maybe_in_use = True
     lease.check()
     return transport.call(plan.commit())
+
+
+def _stage(transport: Transport, plan: Plan, lease: _Lease) -> Secret:
+    lease.check()
+    secret = generated(plan.path, _threads.result(plan.generate()))
+    if isinstance(secret, HexrError):
+        raise secret
+    lease.check()
+    return transport.call(plan.stage(secret))
 
 
 def _staged_passes(transport: Transport, plan: Plan) -> bool:

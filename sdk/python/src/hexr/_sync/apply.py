@@ -1,0 +1,90 @@
+# Generated from _async/apply.py by scripts/unasync.py.
+"""Setting a rotation's value at its service.
+
+The lease fences changes in hexrd, but not at the service: a slow apply may take effect after another replica has resumed.
+Two rules make up for that. Whoever resumes applies the same value, never a new one. And whoever has called apply and cannot
+commit checks that its version is still the newest, and otherwise applies the newest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from .. import _api, _threads
+from .._apply import FormattedError, StrictSecret, apply_problem, how_to_repair, newest, verify_problem, with_advice
+from .._rotation import Plan
+from .._secret import Secret
+from ..errors import HexrError, InvalidRequestError, NotFoundError, VerifyError, VersionConflictError
+
+if TYPE_CHECKING:
+    from .transport import Transport
+
+_REPAIRS = 5  # in a row; each one after the first means that yet another version was written meanwhile
+
+
+def refuse_provisioner(transport: Transport, path: str) -> None:
+    if transport.call(_api.is_provisioner()):
+        text = "a provisioner cannot use apply=, because it cannot read a staged value to resume: rotate as the agent that stored the secret"
+        raise InvalidRequestError(text, path=path)
+
+
+def apply_staged(transport: Transport, plan: Plan, secret: Secret) -> None:
+    """Returns once the service has the staged version."""
+    if plan.resumed and _works(plan, secret):
+        return
+    transport.call(plan.renew())  # a process that was paused may not know yet that it has lost the lease
+    plan.applied = secret.version
+    _apply_and_verify(plan, secret)
+
+
+def repair(transport: Transport, plan: Plan) -> bool:
+    """Undoes an apply whose version is no longer the newest, and reports whether there was one. If it raises, plan.applied
+    stays set for another try."""
+    try:
+        for repairs in range(_REPAIRS):
+            wanted = _newest(transport, plan)
+            if wanted is None or wanted.version == plan.applied:
+                plan.applied = 0
+                return repairs > 0
+            secret = transport.call(_api.get(plan.path, plan.scope, wanted.version))
+            if not _works(plan, secret):
+                _apply_and_verify(plan, secret)
+            plan.applied = wanted.version
+        raise VersionConflictError("the secret keeps changing", path=plan.path)
+    except HexrError as err:
+        raise with_advice(err, how_to_repair(plan.applied)) from None
+
+
+def _newest(transport: Transport, plan: Plan) -> _api.Version | None:
+    try:
+        return newest(transport.call(_api.versions(plan.path, plan.scope)))
+    except NotFoundError:
+        return None
+
+
+def _works(plan: Plan, secret: Secret) -> bool:
+    return plan.verify is not None and _failure("verify", plan.verify, secret, verify_problem) is None
+
+
+def _apply_and_verify(plan: Plan, secret: Secret) -> None:
+    failed = _failure("apply", plan.apply, StrictSecret(secret), apply_problem)
+    failed = failed or _failure("verify", plan.verify, secret, verify_problem)
+    if failed is not None:
+        raise failed
+
+
+def _failure(
+    name: str, function: Callable[[Secret], object] | None, secret: Secret, judge: Callable[[object], str]
+) -> VerifyError | None:
+    """Calls one of the user's functions. The error is returned, since what the function raised may quote the value."""
+    if function is None:
+        return None
+    kind = ""
+    try:
+        problem = judge(_threads.result(function(secret)))
+    except FormattedError as err:
+        kind, problem = "TypeError", str(err)
+    except Exception as err:
+        kind = problem = type(err).__name__
+    return VerifyError(f"{name} failed ({problem})", path=secret.path, kind=kind) if problem else None
