@@ -8,6 +8,11 @@ POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(
 test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node's drivers and PgBouncer with the broker
 	$(POSTGRES_PYTEST) test/postgres
 
+SLOW += test-rotation
+.PHONY: test-rotation
+test-rotation: build $(POSTGRES)/installed ## Run the manual's rotation with a kill and a PostgreSQL outage at each step
+	$(POSTGRES_PYTEST) test/postgres/rotation_faults.py
+
 .PHONY: bench-postgres
 bench-postgres: build $(POSTGRES)/installed ## Compare direct and brokered PostgreSQL connections with pgbench
 	$(POSTGRES_PYTEST) -s test/postgres/bench.py

@@ -3,10 +3,12 @@
 import os
 import tempfile
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from database import PASSWORD, Database
+from rotation import Example
 from shell import free_ports
 
 HBA = """
@@ -67,6 +69,12 @@ def pooler(db: Database) -> None:
     db.expect("pooler", "process up")
 
 
+@pytest.fixture
+def example(db: Database) -> Iterator[Example]:
+    with closing(Example(db)) as example:
+        yield example
+
+
 def start_server(db: Database) -> None:
     owner = ""
     if os.geteuid() == 0:  # PostgreSQL refuses to run as root
@@ -82,8 +90,7 @@ def start_server(db: Database) -> None:
     )
     Path(db.env["DATA"], "pg_hba.conf").write_text(HBA)
     db('echo "ssl = on" >> "$DATA/postgresql.conf"')
-    db.start("postgres", f'{owner} postgres -F -D "$DATA" -k "$DATA" -h 127.0.0.1 -p $PORT')
-    db.expect("postgres", "ready to accept connections")
+    db.start_postgres()
     for role in ("bot", "reader", "clear", "trusted", "rejected"):
         db.admin(f"create role {role} login password '{PASSWORD}'")
     db.admin(f"set password_encryption = md5; create role hashed login password '{PASSWORD}'")

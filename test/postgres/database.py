@@ -1,6 +1,7 @@
 """The commands that the tests run as a provisioner, an agent, an auditor and the database's administrator."""
 
 import json
+import signal
 from shlex import quote
 from typing import Any
 
@@ -26,6 +27,15 @@ class Database(Shell):
         assert done.returncode == code, f"{line}\n{done.stdout}{done.stderr}"
         assert PASSWORD not in done.stdout + done.stderr
         return done.stderr if code else done.stdout
+
+    def start_postgres(self) -> None:
+        (self.directory / "postgres.log").unlink(missing_ok=True)
+        self.start("postgres", '$AS_OWNER postgres -F -D "$DATA" -k "$DATA" -h 127.0.0.1 -p $PORT')
+        self.expect("postgres", "ready to accept connections")
+
+    def crash_postgres(self) -> None:
+        with self.running.pop("postgres") as server:
+            server.send_signal(signal.SIGQUIT)
 
     def put(self, path: str, to: str = TARGET, value: str = PASSWORD, scope: str = "--tenant acme") -> None:
         self(f"printf %s {quote(value)} | {PROVISIONER} put {path} --broker postgres --to {quote(to)} {scope}")

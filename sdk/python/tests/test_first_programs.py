@@ -15,12 +15,9 @@ from .test_tutorial import KEY, blocks
 NEW_KEY = KEY.replace("Zq8", "New")
 
 # What the page's excerpts leave to the reader.
-PRELUDE = """import io
-from hexr import vault
-first, connect, serve = "first-password", lambda password: io.StringIO(), lambda: None
-"""
-# A watch never returns, and a call with three dots is only an outline.
-NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)")
+PRELUDE = "from hexr import vault\n"
+# A watch never returns, and a call with three dots is only an outline. test/postgres runs the rotation.
+NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|import psycopg")
 
 ROLE_TESTS = """
 import pytest
