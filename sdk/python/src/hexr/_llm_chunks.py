@@ -19,20 +19,78 @@ def completion(chunks: Iterable[Json]) -> Json:
     """OpenAI's chat completion."""
     whole: Json = {}
     choices: dict[int, Json] = {}
-    calls: dict[tuple[int, object], Json] = {}  # by choice and call
+    deltas: dict[int, list[Json]] = {}  # by choice
     for chunk in chunks:
-        whole |= _given(chunk)
+        # The chunks of Azure's content filter have an empty id and model, and no delta.
+        whole |= {name: value for name, value in _given(chunk).items() if value or name not in whole}
         for part in chunk["choices"]:
-            index, delta = part.get("index", 0), part.pop("delta")
-            choice = choices.setdefault(index, {"message": {"role": "assistant"}})
-            for call in _given(delta).get("tool_calls", ()):
-                position = call.pop("index", None)
-                _extend(calls.setdefault((index, call.get("id") if position is None else position), {}), call)
-            _extend(choice, {"message": delta | {"tool_calls": None}, "logprobs": part.pop("logprobs", None)})
+            index = part.get("index", 0)
+            deltas.setdefault(index, []).append(_given(part.pop("delta", {})))
+            choice = choices.setdefault(index, {})
+            _extend(choice, {"logprobs": part.pop("logprobs", None)})
             choice |= _given(part)
-    for (index, _), call in calls.items():
-        choices[index]["message"].setdefault("tool_calls", []).append({"type": "function"} | call)
+    for index, choice in choices.items():
+        choice.setdefault("message", _chat_message(deltas[index]))
     return whole | {"object": "chat.completion", "choices": [choices[index] for index in sorted(choices)]}
+
+
+def _chat_message(deltas: list[Json]) -> Json:
+    whole: Json = {"role": "assistant"}
+    for delta in deltas:
+        _extend(whole, delta | {"content": None, "tool_calls": None})
+    if contents := [delta["content"] for delta in deltas if "content" in delta]:
+        whole["content"] = _content(contents)
+    if calls := _tool_calls(call for delta in deltas for call in delta.get("tool_calls", ())):
+        whole["tool_calls"] = calls
+    return whole
+
+
+def _content(pieces: list[Any]) -> str | list[Json]:
+    """A text, or a list of parts if any piece is one. Mistral mixes both in one stream."""
+    if all(isinstance(piece, str) for piece in pieces):
+        return "".join(pieces)
+    whole: list[Json] = []
+    for piece in filter(None, pieces):
+        parts: list[Json] = [{"type": "text", "text": piece}] if isinstance(piece, str) else piece
+        for part in parts:
+            if whole and part["type"] == whole[-1]["type"] and part["type"] in ("text", "thinking"):
+                _extend(whole[-1], part)
+            else:
+                whole.append(part)
+    return whole
+
+
+def _tool_calls(deltas: Iterable[Json]) -> list[Json]:
+    calls: list[Json] = []
+    latest: dict[object, Json] = {}  # by index, or by id without one
+    for delta in deltas:
+        index = delta.pop("index", None)
+        position = delta.get("id") if index is None else index
+        if position not in latest or _starts_another(latest[position], delta):
+            latest[position] = {}
+            calls.append(latest[position])
+        _extend(latest[position], delta)
+    return [{"type": "function"} | call for call in calls]
+
+
+def _starts_another(call: Json, delta: Json) -> bool:
+    """Whether delta is a new call with the same index. Gemini gives all calls the index 0, and sometimes the same id."""
+    old, new = call.get("function", {}), delta.get("function", {})
+    if not old.get("name") or not new.get("name"):
+        return False
+    has_other_id = bool(delta.get("id")) and delta["id"] != call.get("id")
+    if not old.get("arguments"):
+        return has_other_id
+    looks_new = has_other_id or new.get("arguments", "").startswith("{")
+    return looks_new and _is_json(old["arguments"])
+
+
+def _is_json(text: str) -> bool:
+    try:
+        json.loads(text)
+    except ValueError:
+        return False
+    return True
 
 
 def message(events: Iterable[Json]) -> Json:
