@@ -65,7 +65,7 @@ def test_wrong_names_and_missing_libraries(monkeypatch: pytest.MonkeyPatch) -> N
         hexr_tool("s3")
     monkeypatch.delitem(sys.modules, "hexr._cloud.aws", raising=False)
     monkeypatch.setitem(sys.modules, "boto3", None)
-    with pytest.raises(InvalidRequestError, match=r"pip install 'hexr\[aws\]'"):
+    with pytest.raises(InvalidRequestError, match="pip install 'boto3>="):
         hexr_tool("aws_s3")
 
 
