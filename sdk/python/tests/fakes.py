@@ -36,6 +36,8 @@ class Provider:
     broken: bool = False  # it answers 200 with an error, or with the beginning of a stream
     error: dict[str, Any] = field(default_factory=dict)  # more fields of its errors
     events: list[dict[str, Any]] = field(default_factory=list)  # it streams these instead of its usual answer
+    fields: dict[str, Any] = field(default_factory=dict)  # these replace fields of its usual answer
+    max_tokens: int = 128_000  # it refuses a request for more
     requests: list[Received] = field(default_factory=list)
     tunnels: list[str] = field(default_factory=list)
 
@@ -59,6 +61,8 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
                 self.answer(
                     state.status, {"error": {"type": "invalid", "message": f"Incorrect API key: {key}", **state.error}}
                 )
+            elif (body.get("max_tokens") or 0) > state.max_tokens:
+                self.answer(400, {"error": {"type": "invalid_request_error", "message": "max_tokens is too high"}})
             elif state.events and body.get("stream"):
                 self.stream(state.events)
             elif body.get("stream"):
@@ -67,7 +71,7 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
             elif state.broken:
                 self.answer(200, {"error": {"message": "overloaded"}})
             else:
-                self.answer(200, ANSWERS[next(end for end in ANSWERS if self.path.endswith(end))])
+                self.answer(200, ANSWERS[next(end for end in ANSWERS if self.path.endswith(end))] | state.fields)
 
         def do_CONNECT(self) -> None:
             state.tunnels.append(self.path)

@@ -18,12 +18,12 @@ from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from hexr import InvalidRequestError, NotFoundError, ProviderError, async_hexr_llm, hexr_llm
+from hexr import InvalidRequestError, NotFoundError, ProviderError, _genai, async_hexr_llm, hexr_llm
 from hexr import vault as functions
 from hexr.testing import DevCluster
 
 from .conftest import PROVIDERS
-from .fakes import Provider, certified, provider
+from .fakes import ANSWERS, Provider, certified, provider
 
 KEY = "sk-sentinel-93b1"
 
@@ -122,7 +122,7 @@ def test_anthropic(keys: None, server: Provider, spans: Spans) -> None:
     assert (answer.text, answer.finish_reason, answer.model) == ("All is well.", "end_turn", "claude-sonnet-4-5")
     (request,) = server.requests
     assert KEY in (request.headers.get("x-api-key"), request.headers.get("authorization", "").removeprefix("Bearer "))
-    assert (request.body["system"], request.body["max_tokens"]) == ("Be brief.", 1024)
+    assert (request.body["system"], request.body["max_tokens"]) == ("Be brief.", 21_333)
     (span,) = spans()
     attributes = dict(span.attributes or {})
     assert attributes.items() >= {**ANSWERED, "gen_ai.provider.name": "anthropic", "hexr.tenant": "acme"}.items()
@@ -323,6 +323,48 @@ def test_a_client_is_observed_and_stays_what_it_is(server: Provider, spans: Span
     told = "".join(span.to_json() for span in spans())
     assert all(word not in told for word in ("Hi", "well", KEY))
     assert [("operation.cost" in (span.attributes or {})) for span in spans()] == [True, True, True, False, True]
+
+
+@pytest.mark.parametrize("stream", [False, True])
+def test_tools_in_the_responses_api_get_a_cost_span(keys: None, server: Provider, spans: Spans, stream: bool) -> None:
+    server.fields = {"output": [{"type": "function_call", "call_id": "a", "name": "now", "arguments": "{}"}]}
+    server.events = [{"type": "response.completed", "response": ANSWERS["/responses"] | server.fields}]
+    tools: Any = [{"type": "function", "name": "now", "parameters": {"type": "object"}}]
+    with hexr_llm(openai.OpenAI(api_key=functions.provider("OPENAI_API_KEY"), base_url=server.url)) as client:
+        result: Any = client.responses.create(model="gpt-4o", input="Hi", tools=tools, stream=stream)
+        response = list(result)[-1].response if stream else result
+    assert [call.name for call in response.output] == ["now"]
+    (span,) = spans()
+    assert (span.attributes or {})["operation.cost"] == pytest.approx(11 * 2.5e-6 + 4 * 10e-6)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("own_client", [False, True])
+def test_an_anthropic_without_tracing_gets_one_warning(
+    keys: None,
+    server: Provider,
+    spans: Spans,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+    own_client: bool,
+) -> None:
+    import anthropic
+
+    def warnings_after_a_call() -> int:
+        if own_client:
+            hexr_llm(anthropic.Anthropic(api_key=KEY, base_url=server.url)).close()
+        else:
+            hexr_llm(provider="anthropic", model="m", prompt="p", base_url=server.url)
+        return caplog.text.count("makes no spans")
+
+    _genai._warn_of_old_anthropic.cache_clear()
+    assert warnings_after_a_call() == 0
+    monkeypatch.delattr(anthropic, "OpenTelemetryOptions")  # as before version 1.14
+    with monkeypatch.context() as untraced:
+        untraced.setattr(trace, "get_tracer_provider", trace.NoOpTracerProvider)
+        untraced.setattr(_genai, "_observed", [])
+        assert warnings_after_a_call() == 0
+    assert [warnings_after_a_call(), warnings_after_a_call()] == [1, 1]
 
 
 @pytest.mark.long

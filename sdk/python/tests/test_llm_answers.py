@@ -6,11 +6,14 @@ import asyncio
 import inspect
 from collections.abc import Iterator
 from copy import deepcopy
+from dataclasses import replace
+from importlib import import_module
 from typing import Any
 
 import pytest
 
 from hexr import AsyncVaultClient, InvalidRequestError, ProviderError, VaultClient, async_hexr_llm, hexr_llm
+from hexr._llm import Answer
 from hexr._llm_chunks import completion
 
 from .conftest import PROVIDERS
@@ -141,3 +144,97 @@ def test_an_error_has_the_providers_code(server: Provider, name: str, error: dic
     with pytest.raises(ProviderError) as interrupted:
         list(hexr_llm(**asking(server, name, stream=True)))
     assert refused.value.code == interrupted.value.code == code
+
+
+@pytest.mark.parametrize(
+    ("param", "options", "ending"),
+    [
+        ("max_tokens", {"max_tokens": 9}, "; it refused the parameter max_tokens"),
+        ("tools[0].function", {"tools": []}, "; it refused the parameter tools[0].function"),
+        ("reasoning_effort", {"reasoning_effort": "low"}, "; it refused the parameter reasoning_effort"),
+        ("reasoning_effort", {"tools": []}, "hexr_llm(client) and the Responses API for tools"),
+        ("words of the prompt", {}, ": invalid"),
+        (KEY, {}, ": invalid"),
+        (None, {}, ": invalid"),
+    ],
+)
+def test_an_error_names_the_refused_parameter(server: Provider, param: str | None, options: Any, ending: str) -> None:
+    server.status, server.error = 400, {"param": param}
+    with pytest.raises(ProviderError) as refused:
+        hexr_llm(**asking(server, "openai", **options))
+    assert str(refused.value).endswith(ending)
+    assert "Incorrect" not in str(refused.value)
+    assert len(server.requests) == 1
+
+
+@pytest.mark.parametrize("name", PROVIDERS)
+def test_an_error_names_the_argument_that_the_library_lacks(server: Provider, name: str) -> None:
+    with pytest.raises(InvalidRequestError, match="these arguments: max_token$") as refused:
+        hexr_llm(**asking(server, name, max_tokens=9, max_token=KEY))
+    assert refused.value.__context__ is None
+
+
+def streamed(server: Provider, sent: list[Any]) -> tuple[list[str], Answer]:
+    server.events = sent
+    stream = hexr_llm(**asking(server, "openai", stream=True, tools=[]))
+    return list(stream), stream.answer
+
+
+@pytest.mark.parametrize(
+    ("sent", "calls"),
+    [
+        pytest.param(CALLS, CALLS, id="whole calls"),
+        pytest.param([("", "f", "{}")] * 2, [("", "f", "{}")] * 2, id="empty ids"),
+        pytest.param(
+            [("a", "f", ""), ("b", "f", "{"), (None, None, "}")], [("a", "f", "{}"), ("b", "f", "{}")], id="pieces"
+        ),
+        pytest.param([("a", "f", text) for text in ("", '{"x":', "{}}", "")], [("a", "f", '{"x":{}}')], id="repeated name"),
+        pytest.param([("a", "f", ""), ("b", None, "{"), ("c", "f", "}")], [("a", "f", "{}")], id="changing ids"),
+    ],
+)
+def test_tool_calls_that_share_an_index(server: Provider, sent: list[Any], calls: list[Any]) -> None:
+    deltas = [{"index": 0, "id": id, "function": {"name": name, "arguments": text}} for id, name, text in sent]
+    _, answer = streamed(server, chunks(*deltas))
+    assert [(call.id, call.name, call.arguments) for call in answer.tool_calls] == calls
+
+
+@pytest.mark.parametrize("verdict", [None, "content_filter"])
+def test_azures_filter_sends_chunks_without_a_delta(server: Provider, verdict: str | None) -> None:
+    blank = {"id": "", "object": "", "created": 0, "model": "", "choices": [], "usage": None}
+    annotation = blank | {"choices": [{"index": 0, "finish_reason": verdict, "content_filter_results": {}}]}
+    pieces, answer = streamed(server, [blank, *OPENAI_CHUNKS, OPENAI_USAGE, annotation])
+    assert pieces == ["All is", " well."]
+    assert answer == replace(hexr_llm(**asking(server, "openai")), finish_reason=verdict or "stop")
+
+
+def test_mistrals_content_is_a_list(server: Provider) -> None:
+    def text(words: str) -> dict[str, Any]:
+        return {"type": "text", "text": words}
+
+    def thinking(*thoughts: str) -> dict[str, Any]:
+        return {"type": "thinking", "thinking": [text(thought) for thought in thoughts]}
+
+    content = [thinking("H", "m"), text("All is well.")]
+    server.fields = {
+        "choices": [{"index": 0, "finish_reason": "stop", "message": {"role": "assistant", "content": content}}]
+    }
+    whole = hexr_llm(**asking(server, "openai"))
+    assert whole.text == "All is well."
+
+    contents = ["", [thinking("H")], [thinking("m"), text("All is")]]
+    sent = [OPENAI_CHUNKS[0] | {"choices": [{"index": 0, "delta": {"content": each}}]} for each in contents]
+    pieces, answer = streamed(server, [*sent, OPENAI_CHUNKS[1], OPENAI_USAGE])
+    assert (pieces, answer) == (["All is", " well."], whole)
+    hexr_llm(**asking(server, "openai", prompt=[answer.raw.choices[0].message]))
+    assert server.requests[-1].body["messages"][0]["content"] == content
+
+
+def test_an_unreadable_stream_is_not_blamed_on_the_arguments(server: Provider) -> None:
+    with pytest.raises(ProviderError, match="without stream=True"):
+        streamed(server, [OPENAI_CHUNKS[0] | {"choices": 1}])
+
+
+@pytest.mark.parametrize("name", PROVIDERS)
+def test_the_timeout_is_the_librarys_own(server: Provider, name: str) -> None:
+    hexr_llm(**asking(server, name))
+    assert float(server.requests[0].headers["x-stainless-read-timeout"]) == import_module(name).DEFAULT_TIMEOUT.read

@@ -3,6 +3,9 @@ who called and what it cost, and takes out what a provider's error says, which m
 
 from __future__ import annotations
 
+import functools
+import logging
+import sys
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -11,6 +14,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from . import _context, _identity, _span_urls
+from ._extras import install_command
 from .errors import InvalidRequestError
 
 if TYPE_CHECKING:
@@ -35,10 +39,24 @@ def observe(*, required: bool) -> None:
         _instrument()
     except ImportError:
         if required:
-            raise InvalidRequestError("tracing model calls needs extra packages: pip install 'hexr[otel]'") from None
+            raise InvalidRequestError(f"tracing model calls needs extra packages: {install_command('otel')}") from None
         return
     _observed.append(provider)
     provider.add_span_processor(_Annotator(genai_prices))
+
+
+def check_anthropic() -> None:
+    """Logs one warning if the program records spans, and has imported a version of Anthropic's library that makes none."""
+    library = sys.modules.get("anthropic")
+    if _observed and hasattr(library, "Anthropic") and not hasattr(library, "OpenTelemetryOptions"):
+        _warn_of_old_anthropic()
+
+
+@functools.cache
+def _warn_of_old_anthropic() -> None:
+    logging.getLogger("hexr").warning(  # warnings.warn would raise under -W error
+        "this version of the anthropic library makes no spans for its model calls: pip install 'anthropic>=1.14,<3'"
+    )
 
 
 def _instrument() -> None:

@@ -10,9 +10,10 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _llm_chunks
+from . import _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
+from ._extras import install_command
 from ._llm_http import on_this_machine, through_broker
 from ._placeholders import any_role_has
 from ._roles.placeholders import placeholder, variable
@@ -21,6 +22,11 @@ from ._startup import ENVIRONMENT, changed
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, ProviderError
 
 Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
+
+# Anthropic's API requires max_tokens, and counts the model's thinking against it.
+_MAX_TOKENS = 21_333  # the most that its library allows without streaming: ten minutes at 128,000 tokens an hour
+_FALLBACK_MAX_TOKENS = 1024  # every model accepts this
+_REFUSALS = (400, 402, 413, 422)  # the statuses that may mean that max_tokens is too high
 
 
 @dataclass(frozen=True)
@@ -68,7 +74,7 @@ class OpenAI:
         given, made = (usage.prompt_tokens, usage.completion_tokens) if usage else (0, 0)
         functions = [call for call in choice.message.tool_calls or () if getattr(call, "function", None)]
         calls = tuple(ToolCall(call.id, call.function.name, call.function.arguments or "{}") for call in functions)
-        return Answer(choice.message.content or "", raw.model, raw.id, choice.finish_reason or "", given, made, raw, calls)
+        return Answer(_text(choice.message.content), raw.model, raw.id, choice.finish_reason or "", given, made, raw, calls)
 
     def join(self, chunks: Iterable[Any]) -> Any:
         """The library's response for the chunks of a whole stream."""
@@ -89,7 +95,7 @@ class OpenAI:
 
     def piece(self, chunk: Any) -> str:
         """The text that a part of a stream adds."""
-        return "".join(choice.delta.content or "" for choice in chunk.choices)
+        return "".join(_text(choice.delta.content) for choice in chunk.choices if choice.delta)
 
     def completes(self, chunk: Any) -> bool:
         """Whether that part of a stream says that the answer is whole."""
@@ -106,7 +112,8 @@ class Anthropic:
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:
         if system is not None:
             options["system"] = system
-        options.setdefault("max_tokens", 1024)
+        slow_models = getattr(import_module("anthropic._constants"), "MODEL_NONSTREAMING_TOKENS", {})
+        options.setdefault("max_tokens", slow_models.get(options["model"], _MAX_TOKENS))
         return client.messages.create(messages=messages, **options)
 
     def answer(self, raw: Any) -> Answer:
@@ -151,8 +158,29 @@ class Question:
     messages: list[Any] = field(repr=False)
     options: dict[str, Any] = field(repr=False)
 
-    def send(self, client: Any) -> Any:
-        return self.provider.send(client, self.system, self.messages, dict(self.options))
+    @property
+    def has_default_limit(self) -> bool:
+        """Whether hexr chooses max_tokens, and not the caller or the provider."""
+        given = {*self.options, *(self.options.get("extra_body") or ())}
+        return isinstance(self.provider, Anthropic) and "max_tokens" not in given
+
+    def send(self, client: Any, **overrides: Any) -> Any:
+        return self.provider.send(client, self.system, self.messages, self.options | overrides)
+
+    def fallback(self, err: Exception) -> dict[str, Any]:
+        """The overrides for a second attempt, if the provider may have refused the default limit. That can exceed an older
+        model's maximum, or what the prompt leaves of the context. No error code tells these from other refusals."""
+        refused = getattr(err, "status_code", 0) in _REFUSALS
+        return {"max_tokens": _FALLBACK_MAX_TOKENS} if refused and self.has_default_limit else {}
+
+    def exhausted(self, answer: Answer | ProviderError) -> ProviderError | None:
+        """The error for an answer that is empty because the model used up the default limit."""
+        if not isinstance(answer, Answer) or answer.text.strip() or answer.tool_calls:
+            return None
+        if answer.finish_reason != "max_tokens" or not self.has_default_limit:
+            return None
+        text = f"the model reached the default limit after {answer.output_tokens} tokens without an answer: raise max_tokens"
+        return ProviderError(text, status=200, kind="IncompleteAnswer")
 
     def answer(self, raw: Any) -> Answer | ProviderError:
         try:
@@ -174,6 +202,10 @@ class Question:
         text = f"{self.provider.name} returned 200 without a complete model response: try again, and check the base URL"
         return ProviderError(text, status=200, kind="IncompleteAnswer")
 
+    def unreadable(self) -> ProviderError:
+        text = "the client library or its tracing cannot read this service's stream: call without stream=True"
+        return ProviderError(text, status=200, kind="IncompleteAnswer")
+
     def not_trusted(self, status: int) -> ProviderError:
         name = self.provider.name
         text = f"{name} returned {status} for this role's token: check that it trusts the cluster's issuer and this agent"
@@ -186,16 +218,17 @@ class Question:
         if self.placeholder and response is not None and "hexr-broker" in response.headers:  # it takes that off a provider's
             return error(response.json()["error"], self.secret)
         if isinstance(err, ImportError):
-            return InvalidRequestError(f"the client library is missing: pip install 'hexr[{name}]'")
+            return InvalidRequestError(f"the client library is missing: {install_command(name)}")
         if isinstance(err, TypeError):
-            return InvalidRequestError("the client library does not accept these arguments")
+            argument = _llm_errors.refused_argument(err, self.options)
+            return InvalidRequestError(f"the client library does not accept these arguments{argument}")
         kind, status = type(err).__qualname__, getattr(err, "status_code", 0)
         request_id = str(getattr(err, "request_id", "") or "")
         ignored = "".join(f"; {variable} changed after hexr was imported, and is not used" for variable in changed())
-        code = _code(err, client)
+        code, parameter = _llm_errors.code(err, client), _llm_errors.refused_parameter(err, client, self.options)
         outcome = f"returned {status}" if status else "failed" if code else "did not respond"
         return ProviderError(
-            f"{name} {outcome} ({kind}){f': {code}' if code else ''}{ignored}",
+            f"{name} {outcome} ({kind}){f': {code}' if code else ''}{parameter}{ignored}",
             code=code,
             status=status,
             kind=kind,
@@ -203,14 +236,16 @@ class Question:
         )
 
 
-def _code(err: Any, client: Any) -> str:
-    """The provider's name for its error, such as insufficient_quota. Empty unless that is one word, and not the key."""
-    try:
-        said, key = err.body.get("error", err.body), client.api_key or client.auth_token
-        code = str(said.get("code") or said.get("type") or "")
-    except AttributeError:
-        return ""
-    return code if re.fullmatch(r"[A-Za-z0-9_.]{1,64}", code) and str(key)[-8:] not in code else ""
+def _text(content: str | list[dict[str, Any]] | None) -> str:
+    """The text of a chat message. Mistral's content can be a list of parts, which includes the model's thinking."""
+    if isinstance(content, list):
+        return "".join(part["text"] for part in content if part.get("type") == "text")
+    return content or ""
+
+
+def _repeatable(fields: dict[str, Any]) -> dict[str, Any]:
+    """Replaces iterators with lists, since a second attempt would find them empty."""
+    return {name: list(value) if hasattr(value, "__next__") else value for name, value in fields.items()}
 
 
 def _check(url: str) -> str:
@@ -263,4 +298,5 @@ def question(
         messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
     except (TypeError, ValueError):
         raise InvalidRequestError('prompt must be a str, or messages such as {"role": "user", "content": "Why?"}') from None
+    messages, options = [_repeatable(message) for message in messages], _repeatable(options)
     return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})

@@ -31,7 +31,7 @@ async def async_hexr_llm(
     stream: Literal[False] = False,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> Answer: ...
@@ -46,7 +46,7 @@ async def async_hexr_llm(
     tools: Any,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> AsyncAnswerStream: ...
@@ -60,7 +60,7 @@ async def async_hexr_llm(  # pyright: ignore[reportOverlappingOverload]
     stream: Literal[True],
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> AsyncIterator[str]: ...
@@ -75,7 +75,7 @@ def async_hexr_llm(
     stream: bool = False,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> Any:
@@ -94,9 +94,13 @@ def async_hexr_llm(
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
-    options: others that the library takes, such as max_tokens.
+    timeout: in seconds, for each attempt of the library.
+    options: others that the library takes, such as max_tokens. For Anthropic, that includes thinking, and defaults to the
+        most that the library allows without streaming: 21,333 for current models. If the provider refuses that request,
+        it is sent once more with 1,024.
 
-    Raises ProviderError where the provider refuses or fails, and what AsyncVaultClient.get raises.
+    Raises ProviderError where the provider refuses or fails, or the default max_tokens leaves no answer, and what
+    AsyncVaultClient.get raises.
 
     Or observes calls that others make: ``client = async_hexr_llm(AsyncOpenAI(api_key=...))`` returns the client as it is.
     From then on each call to a model in this process is a span with its tokens and its cost, whatever makes it:
@@ -108,6 +112,7 @@ def async_hexr_llm(
         )
     _genai.observe(required=client is not None)
     if client is not None:
+        _genai.check_anthropic()
         return client
     if stream:
         options["stream"] = True
@@ -128,10 +133,15 @@ async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | Asyn
     streams = False
     try:
         library = _library(asked, await _key(asked, vault))
+        if asked.provider.name == "anthropic":
+            _genai.check_anthropic()
         with _genai.calling(service_host(asked.base_url)):
-            response = await asked.send(library)
+            response = await _send(asked, library)
         streams = "stream" in asked.options
-        return stream_of(asked, library, response) if streams else asked.answer(response)
+        if streams:
+            return stream_of(asked, library, response)
+        answer = asked.answer(response)
+        return asked.exhausted(answer) or answer
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
@@ -139,6 +149,16 @@ async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | Asyn
     finally:
         if library is not None and not streams:
             await library.close()
+
+
+async def _send(asked: Question, library: Any) -> Any:
+    try:
+        return await asked.send(library)
+    except Exception as err:
+        overrides = asked.fallback(err)
+        if not overrides:
+            raise
+    return await asked.send(library, **overrides)
 
 
 async def _key(asked: Question, vault: AsyncVaultClient | None) -> dict[str, str]:
@@ -182,6 +202,7 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
     library: Any = import_module(asked.provider.name)
     make = library.AsyncOpenAI if asked.provider.name == "openai" else library.AsyncAnthropic
     http = _http(asked, asked.base_url)
+    # With its own default timeout instead of a number, Anthropic's library would refuse a caller's higher max_tokens.
     client = make(**key, base_url=asked.base_url, timeout=asked.timeout, http_client=http)
     # The library has just read these from the environment, and has no option against that.
     client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key

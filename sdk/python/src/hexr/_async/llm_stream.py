@@ -54,6 +54,7 @@ async def _pieces(asked: Question, library: Any, response: Any, whole: list[str]
     """Yields the text, and adds the chunks to whole once all have arrived."""
     failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
     chunks: list[str] = []  # as JSON, which is far smaller than the library's objects
+    has_text = False
     try:
         async for part in response:
             if asked.provider.completes(part):
@@ -61,13 +62,18 @@ async def _pieces(asked: Question, library: Any, response: Any, whole: list[str]
             chunks.append(json.dumps(part, default=_fields))
             text = asked.provider.piece(part)
             if text:
+                has_text = has_text or not text.isspace()
                 yield text
+    except TypeError:  # the arguments were accepted by now
+        failed = asked.unreadable()
     except Exception as err:
         failed = asked.failed(err, library)
     finally:
         await response.close()
         await library.close()
         del library, response
+    if failed is None and asked.has_default_limit and not has_text:
+        failed = asked.exhausted(asked.join(chunks))
     if failed is not None:
         raise failed
     whole += chunks

@@ -32,7 +32,7 @@ def hexr_llm(
     stream: Literal[False] = False,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: VaultClient | None = None,
     **options: Any,
 ) -> Answer: ...
@@ -47,7 +47,7 @@ def hexr_llm(
     tools: Any,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: VaultClient | None = None,
     **options: Any,
 ) -> AnswerStream: ...
@@ -61,7 +61,7 @@ def hexr_llm(  # pyright: ignore[reportOverlappingOverload]
     stream: Literal[True],
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: VaultClient | None = None,
     **options: Any,
 ) -> Iterator[str]: ...
@@ -76,7 +76,7 @@ def hexr_llm(
     stream: bool = False,
     secret: str | None = None,
     base_url: str | None = None,
-    timeout: float = 120.0,
+    timeout: float = 600.0,
     vault: VaultClient | None = None,
     **options: Any,
 ) -> Any:
@@ -95,9 +95,13 @@ def hexr_llm(
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
-    options: others that the library takes, such as max_tokens.
+    timeout: in seconds, for each attempt of the library.
+    options: others that the library takes, such as max_tokens. For Anthropic, that includes thinking, and defaults to the
+        most that the library allows without streaming: 21,333 for current models. If the provider refuses that request,
+        it is sent once more with 1,024.
 
-    Raises ProviderError where the provider refuses or fails, and what VaultClient.get raises.
+    Raises ProviderError where the provider refuses or fails, or the default max_tokens leaves no answer, and what
+    VaultClient.get raises.
 
     Or observes calls that others make: ``client = hexr_llm(OpenAI(api_key=...))`` returns the client as it is.
     From then on each call to a model in this process is a span with its tokens and its cost, whatever makes it:
@@ -109,6 +113,7 @@ def hexr_llm(
         )
     _genai.observe(required=client is not None)
     if client is not None:
+        _genai.check_anthropic()
         return client
     if stream:
         options["stream"] = True
@@ -129,10 +134,15 @@ def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] |
     streams = False
     try:
         library = _library(asked, _key(asked, vault))
+        if asked.provider.name == "anthropic":
+            _genai.check_anthropic()
         with _genai.calling(service_host(asked.base_url)):
-            response = asked.send(library)
+            response = _send(asked, library)
         streams = "stream" in asked.options
-        return stream_of(asked, library, response) if streams else asked.answer(response)
+        if streams:
+            return stream_of(asked, library, response)
+        answer = asked.answer(response)
+        return asked.exhausted(answer) or answer
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
@@ -140,6 +150,16 @@ def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] |
     finally:
         if library is not None and not streams:
             library.close()
+
+
+def _send(asked: Question, library: Any) -> Any:
+    try:
+        return asked.send(library)
+    except Exception as err:
+        overrides = asked.fallback(err)
+        if not overrides:
+            raise
+    return asked.send(library, **overrides)
 
 
 def _key(asked: Question, vault: VaultClient | None) -> dict[str, str]:
@@ -183,6 +203,7 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
     library: Any = import_module(asked.provider.name)
     make = library.OpenAI if asked.provider.name == "openai" else library.Anthropic
     http = _http(asked, asked.base_url)
+    # With its own default timeout instead of a number, Anthropic's library would refuse a caller's higher max_tokens.
     client = make(**key, base_url=asked.base_url, timeout=asked.timeout, http_client=http)
     # The library has just read these from the environment, and has no option against that.
     client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
