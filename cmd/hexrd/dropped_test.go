@@ -30,7 +30,7 @@ func TestRandomRotationSparesFields(t *testing.T) {
 	bot.says("get db --field password", "", 1, "^old$")
 	bot.says("describe db", "", 1, "\nfields   yes")
 
-	advice := regexp.MustCompile("`hexrd (rotate db --file .*)`.*`hexrd (import .*)`").FindStringSubmatch(refusal)
+	advice := regexp.MustCompile("`hexrd (rotate db --file .*)`").FindStringSubmatch(refusal)
 	if advice == nil {
 		t.Fatalf("the refusal recommends nothing: %s", refusal)
 	}
@@ -39,19 +39,19 @@ func TestRandomRotationSparesFields(t *testing.T) {
 		t.Fatal(err)
 	}
 	pasted := strings.NewReplacer("'", "", "FILE", file)
-	keyHolder{t: t}.exits(0, pasted.Replace(advice[2]), "")
-	bot.says("get db --field password", "", 1, "^new$")
-	keyHolder{t: t}.says(pasted.Replace(advice[1]), "", 1, "dropped the fields that db had in version 2")
+	keyHolder{t: t}.says(pasted.Replace(advice[1]), "", 1, "dropped the fields that db had in version 1")
 	bot.says("describe db", "", 0, "fields")
 }
 
 // The service may have the staged value already, and only a random rotation resumes it.
 func TestInterruptedRotationOfFieldsCanFinish(t *testing.T) {
 	t.Parallel()
-	bot := newKeyHolder(t, testcluster.Start(t, 1), "/agent/acme/bot/main")
+	c := testcluster.Start(t, 1)
+	bot, ann := newKeyHolder(t, c, "/agent/acme/bot/main"), newKeyHolder(t, c, "/hexr/provisioner/acme/ann")
 	bot.exits(0, importFields, dbWithFields)
 	bot.exits(exit.Failed, "rotate db --lease 1s --verify "+noVerdict, "staged")
 	testcluster.Until(t, "the lease to expire", func() bool {
+		ann.exits(exit.Precondition, "rotate db --length 32 --agent acme/bot", "")
 		var out strings.Builder
 		return execute(t.Context(), strings.Fields("rotate db --length 32"+bot.flags), nil, &out, &out) != exit.Conflict
 	})

@@ -65,11 +65,11 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 				if verify != "" {
 					opts.Verify = verifyBy(cmd, verify, interrupt)
 				}
-				if opts.Generate != nil {
-					opts.Generate = calls.UnlessFields(c, args[0], scope, callerFlags(cmd), opts.Generate)
-				}
 				old, err := lookBeforeWrite(ctx, c, args[0], scope)
 				if err != nil {
+					return err
+				}
+				if opts.Generate, err = calls.UnlessFields(ctx, c, old, callerFlags(cmd), opts.Generate); err != nil {
 					return err
 				}
 				if err := rotate(ctx, c, recorderOf(cmd), o, args[0], opts); err != nil {

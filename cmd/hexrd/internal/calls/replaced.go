@@ -39,20 +39,18 @@ func Replaced(ctx context.Context, c *client.Client, path, scope string) (*hexrv
 	return first, err
 }
 
-// UnlessFields returns a generator that refuses to replace a secret's fields with a random value. A rotation that resumes a staged
-// value calls no generator, so it can still finish. callerFlags end each recommended command.
-func UnlessFields(c *client.Client, path, scope, callerFlags string, random client.Generator) client.Generator {
-	return func(ctx context.Context) ([]byte, error) {
-		old, err := Replaced(ctx, c, path, scope)
-		if err != nil {
-			return nil, err
-		}
-		if old.GetObject() {
-			return nil, fmt.Errorf("%w: %s has fields, and a random value would replace all of them. "+
-				"To store a file as a single value, run `hexrd rotate %[2]s --file FILE %[3]s`. "+
-				"To keep separate fields, write all of them to a file as {%[2]q: {...}}, and run `hexrd import --from json FILE --replace %[3]s`",
-				client.ErrPrecondition, path, "--scope '"+old.GetScope()+"'"+callerFlags)
-		}
-		return random(ctx)
+// UnlessFields returns random, unless that would replace a secret's fields. An agent then gets a generator that refuses, so that it
+// can still resume a staged value. Any other caller is refused at once, because taking the lease would discard that value.
+// callerFlags end the recommended command.
+func UnlessFields(ctx context.Context, c *client.Client, old *hexrv1.SecretInfo, callerFlags string, random client.Generator) (client.Generator, error) {
+	if random == nil || !old.GetObject() {
+		return random, nil
 	}
+	refusal := fmt.Errorf("%w: %s has fields, and a random value would replace all of them. To keep separate fields, import them again. "+
+		"To store a file as a single value, run `hexrd rotate %[2]s --file FILE --scope '%s'%s`",
+		client.ErrPrecondition, old.GetPath(), old.GetScope(), callerFlags)
+	if who, err := WhoAmI(ctx, c); err != nil || who.GetClass() != "agent" {
+		return nil, cmp.Or(err, refusal)
+	}
+	return func(context.Context) ([]byte, error) { return nil, refusal }, nil
 }

@@ -109,7 +109,13 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err error) {
 	o := client.RotateOptions{Scope: form.Get("scope")}
 	if random {
-		o.Generate = calls.UnlessFields(v.client, form.Get("path"), o.Scope, "", client.Password(randomLength, ""))
+		old, err := calls.Replaced(ctx, v.client, form.Get("path"), o.Scope)
+		if err != nil {
+			return err
+		}
+		if o.Generate, err = calls.UnlessFields(ctx, v.client, old, "", client.Password(randomLength, "")); err != nil {
+			return err
+		}
 	} else if o.Value, err = valueOf(form); err != nil {
 		return err
 	}
