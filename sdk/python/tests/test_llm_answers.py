@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import socket
 from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import replace
 from importlib import import_module
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -186,8 +188,9 @@ def streamed(server: Provider, sent: list[Any]) -> tuple[list[str], Answer]:
         pytest.param(CALLS, CALLS, id="whole calls"),
         pytest.param([("", "f", "{}")] * 2, [("", "f", "{}")] * 2, id="empty ids"),
         pytest.param(
-            [("a", "f", ""), ("b", "f", "{"), (None, None, "}")], [("a", "f", "{}"), ("b", "f", "{}")], id="pieces"
+            [("a", "f", ""), ("b", "g", "{"), (None, None, "}")], [("a", "f", "{}"), ("b", "g", "{}")], id="pieces"
         ),
+        pytest.param([(None, "f", ""), ("b", "f", "{}"), ("c", "f", "")], [("b", "f", "{}")], id="late id"),
         pytest.param([("a", "f", text) for text in ("", '{"x":', "{}}", "")], [("a", "f", '{"x":{}}')], id="repeated name"),
         pytest.param([("a", "f", ""), ("b", None, "{"), ("c", "f", "}")], [("a", "f", "{}")], id="changing ids"),
     ],
@@ -238,3 +241,11 @@ def test_an_unreadable_stream_is_not_blamed_on_the_arguments(server: Provider) -
 def test_the_timeout_is_the_librarys_own(server: Provider, name: str) -> None:
     hexr_llm(**asking(server, name))
     assert float(server.requests[0].headers["x-stainless-read-timeout"]) == import_module(name).DEFAULT_TIMEOUT.read
+
+
+@pytest.mark.parametrize("name", PROVIDERS)
+def test_connecting_has_a_short_timeout(server: Provider, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    connect = Mock(wraps=socket.create_connection)
+    monkeypatch.setattr(socket, "create_connection", connect)
+    hexr_llm(**asking(server, name))
+    assert connect.call_args.args[1] == 10

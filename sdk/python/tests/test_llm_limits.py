@@ -95,6 +95,9 @@ def test_thinking_that_uses_up_the_default_is_an_error(server: Provider, ask: As
     with pytest.raises(ProviderError, match="without an answer: raise max_tokens"):
         ask()
     assert ask(max_tokens=9) == ask(extra_body={"max_tokens": 9}) == ""
+    stop_after(server, THINKING, "model_context_window_exceeded")
+    with pytest.raises(ProviderError, match="shorten the prompt"):
+        ask()
 
 
 def test_other_short_answers_are_returned(server: Provider, ask: Ask) -> None:

@@ -26,6 +26,7 @@ Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
 # Anthropic's API requires max_tokens, and counts the model's thinking against it.
 _MAX_TOKENS = 21_333  # the most that its library allows without streaming: ten minutes at 128,000 tokens an hour
 _FALLBACK_MAX_TOKENS = 1024  # every model accepts this
+_CUT_OFF = {"max_tokens": "raise max_tokens", "model_context_window_exceeded": "shorten the prompt"}  # with the remedy
 _REFUSALS = (400, 402, 413, 422)  # the statuses that may mean that max_tokens is too high
 
 
@@ -177,9 +178,11 @@ class Question:
         """The error for an answer that is empty because the model used up the default limit."""
         if not isinstance(answer, Answer) or answer.text.strip() or answer.tool_calls:
             return None
-        if answer.finish_reason != "max_tokens" or not self.has_default_limit:
+        if answer.finish_reason not in _CUT_OFF or not self.has_default_limit:
             return None
-        text = f"the model reached the default limit after {answer.output_tokens} tokens without an answer: raise max_tokens"
+        text = (
+            f"the model was cut off after {answer.output_tokens} tokens without an answer: {_CUT_OFF[answer.finish_reason]}"
+        )
         return ProviderError(text, status=200, kind="IncompleteAnswer")
 
     def answer(self, raw: Any) -> Answer | ProviderError:

@@ -78,11 +78,9 @@ def _starts_another(call: Json, delta: Json) -> bool:
     old, new = call.get("function", {}), delta.get("function", {})
     if not old.get("name") or not new.get("name"):
         return False
-    has_other_id = bool(delta.get("id")) and delta["id"] != call.get("id")
-    if not old.get("arguments"):
-        return has_other_id
-    looks_new = has_other_id or new.get("arguments", "").startswith("{")
-    return looks_new and _is_json(old["arguments"])
+    has_own_arguments = new.get("arguments", "").startswith("{") and _is_json(old.get("arguments", ""))
+    is_other_function = new["name"] != old["name"] and delta.get("id") is not None
+    return bool(has_own_arguments or is_other_function)
 
 
 def _is_json(text: str) -> bool:

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
 C = TypeVar("C")
 
+_CONNECT_TIMEOUT = 10.0  # seconds
+
 
 @overload
 def async_hexr_llm(client: C) -> C: ...
@@ -94,7 +96,7 @@ def async_hexr_llm(
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
-    timeout: in seconds, for each attempt of the library.
+    timeout: in seconds, for each attempt of the library. Connecting may take at most 10.
     options: others that the library takes, such as max_tokens. For Anthropic, that includes thinking, and defaults to the
         most that the library allows without streaming: 21,333 for current models. If the provider refuses that request,
         it is sent once more with 1,024.
@@ -202,8 +204,10 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
     library: Any = import_module(asked.provider.name)
     make = library.AsyncOpenAI if asked.provider.name == "openai" else library.AsyncAnthropic
     http = _http(asked, asked.base_url)
-    # With its own default timeout instead of a number, Anthropic's library would refuse a caller's higher max_tokens.
-    client = make(**key, base_url=asked.base_url, timeout=asked.timeout, http_client=http)
+    # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
+    is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]
+    timeout = library.Timeout(asked.timeout, connect=_CONNECT_TIMEOUT) if is_long else asked.timeout
+    client = make(**key, base_url=asked.base_url, timeout=timeout, http_client=http)
     # The library has just read these from the environment, and has no option against that.
     client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
     if asked.provider.name == "openai":
