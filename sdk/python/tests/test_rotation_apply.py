@@ -72,6 +72,15 @@ def refuse(secret: Secret) -> None:
     raise ConnectionError(secret.reveal())
 
 
+class FailedResponse:
+    """False, like that of requests."""
+
+    def __init__(self, _: Secret) -> None: ...
+
+    def __bool__(self) -> bool:
+        return False
+
+
 def failed_process(_: Secret) -> object:
     return subprocess.run(["false"], check=False)
 
@@ -89,7 +98,7 @@ def test_what_apply_may_return(vault: VaultClient, service: Service, result: obj
 
 
 @pytest.mark.parametrize("step", ["apply", "verify"])
-@pytest.mark.parametrize("fail", [refuse, lambda _: False, failed_process, failed_async_process])
+@pytest.mark.parametrize("fail", [refuse, lambda _: False, FailedResponse, failed_process, failed_async_process])
 def test_a_failure_keeps_the_staged_value(vault: VaultClient, service: Service, step: str, fail: object) -> None:
     with pytest.raises(VerifyError, match=f"{step} failed.*To finish.*To give up.*version=2") as failed:
         rotate(vault, **{"apply": service.apply, step: fail})
@@ -124,6 +133,28 @@ def test_the_next_rotation_finishes(
     assert rotate(vault, "unused", apply=service.apply, verify=service.verify if verifies else None).resumed
     assert vault.get("K") == SENTINEL
     assert service.history[1:] == [SENTINEL] * applies
+
+
+@pytest.mark.parametrize(("verify", "remedy"), [(str, "reveal"), (lambda _: 0, "subprocess.run")])
+def test_a_mistaken_verify_gets_its_remedy(vault: VaultClient, service: Service, verify: object, remedy: str) -> None:
+    with pytest.raises(VerifyError, match=remedy):
+        rotate(vault, apply=service.apply, verify=verify)
+
+
+def test_the_rotator_does_not_wait_for_its_own_lease(vault: VaultClient, service: Service) -> None:
+    vault.set_rotation("K", "1s")
+    verify = Mock(side_effect=[False, True])
+    with Rotator(vault).add("K", lambda: "new", verify, apply=service.apply, lease=3600):
+        eventually(lambda: vault.get("K") == "new")
+
+
+def test_the_rotator_does_not_apply_what_a_put_gave_up(vault: VaultClient, service: Service) -> None:
+    vault.set_rotation("K", "1s")
+    apply, verify = Mock(return_value=False), Mock(wraps=service.verify)
+    rotator = Rotator(vault, on_error=lambda _: vault.put("K", "old", rotation="90d"))
+    with rotator.add("K", lambda: "new", verify, apply=apply, lease=3600):
+        eventually(lambda: verify.called)
+    apply.assert_called_once()
 
 
 def test_a_put_gives_up(vault: VaultClient, service: Service) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Sequence
+from collections.abc import Sequence, Sized
 from typing import Any, NoReturn
 
 from ._api import Version
@@ -17,7 +17,7 @@ class FormattedError(TypeError):
 
 
 class StrictSecret(Secret):
-    """The Secret that apply gets. If it could be formatted, the service's password would become "[redacted]"."""
+    """The Secret of a rotation with apply. If it could be formatted, the service's password would become "[redacted]"."""
 
     __slots__ = ()
 
@@ -32,7 +32,7 @@ class StrictSecret(Secret):
         )
 
     def __format__(self, spec: str = "") -> NoReturn:
-        raise FormattedError("the Secret that apply gets cannot be formatted: call its reveal()")
+        raise FormattedError("a rotation's Secret cannot be formatted: call its reveal()")
 
     __repr__ = __str__ = __format__
 
@@ -52,11 +52,16 @@ def apply_problem(result: object) -> str:
         return "it returned a process without waiting for it"
     if status != 0:
         return "it returned a failed process"
-    return "it returned False" if result is False else ""
+    if result is False:
+        return "it returned False"
+    is_output = result is None or isinstance(result, (int, Sized))
+    return "" if is_output or result else "it returned a false value"  # such as a failed response of requests
 
 
 def verify_problem(result: object) -> str:
     """Why verify's result is a failure, or "". A count of 0 rows is one."""
+    if type(result) is int and result == 0:
+        return "it returned 0; for a process, return the result of subprocess.run instead of its exit status"
     return apply_problem(result) if result is None or result else "it returned a false value"
 
 

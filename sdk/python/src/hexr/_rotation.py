@@ -73,13 +73,15 @@ class Plan:
         self.applied = 0  # the version that apply got, until repair has found no newer one
 
     def begin(self) -> Request[None]:
-        """Takes the lease."""
+        """Takes the lease, or continues that of a previous try if the generation is set."""
 
         def begun(data: Mapping[str, Any]) -> None:
             self.scope = data["scope"]  # from here on the same for reads and writes
             self.generation, self.pending = int(data["generation"]), int(data["pending"])
-            self.maybe_in_use = self.resumed = bool(data["resumed"])
+            self.maybe_in_use = self.resumed = self.pending != 0
 
+        if self.generation:
+            return self._step("rotateBegin", begun, ttl=duration(self.lease), generation=self.generation)
         more = {} if self._grace is None else {"grace": self._grace}
         return self._step("rotateBegin", begun, ttl=duration(self.lease), **more)
 

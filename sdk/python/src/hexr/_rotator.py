@@ -22,11 +22,12 @@ from ._rotation import Apply, Generate, NotDue, Plan, Rotated, Verify
 from ._sync.apply import refuse_provisioner
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
-from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError
+from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError, VerifyError
 
 _log = logging.getLogger("hexr")
 
 _TRIES = 8  # of a rotation, until the next time that it is looked for
+_OWN_RETRIES = 3  # of a failed apply or verify under the same lease; then it expires, so that another replica can try
 _LOOK = 3600.0  # seconds between looks for what is overdue, beside its events
 _LOOK_STAGED = 60.0  # mean seconds between looks for staged versions, which have no event; each look is an audit row
 _LONGEST = 300.0  # seconds between tries
@@ -72,7 +73,7 @@ class Rotator:
     def _reset(self) -> None:
         self._due: dict[str, _Due] = {}
         self._staged: set[str] = set()  # at the last look
-        self._applied: dict[str, int] = {}  # Plan.applied of each secret's last try
+        self._unfinished: dict[str, tuple[int, int]] = {}  # Plan.applied and Plan.generation for each secret's next try
         self._stop = threading.Event()
         self._thread: threading.Thread | None = None
         self._watch: Watch | None = None
@@ -197,13 +198,15 @@ class Rotator:
 
     def _rotate(self, path: str) -> None:
         due, plan = self._due[path], self._plans[path]()
-        plan.applied = self._applied.pop(path, 0)
+        plan.applied, plan.generation = self._unfinished.pop(path, (0, 0))
         try:
             rotated = self._client._rotate(plan, overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]
         except Exception as err:
-            self._applied[path] = plan.applied
+            keeps_lease = plan.apply is not None and isinstance(err, VerifyError) and due.failed < _OWN_RETRIES
+            # With the lease, the next try first checks that no put has overtaken the staged version.
+            self._unfinished[path] = (plan.applied or plan.pending, plan.generation) if keeps_lease else (plan.applied, 0)
             due.failed += 1
             due.at = time.monotonic() + _pause(due.failed, _LONGEST if plan.apply is None else _LONGEST_APPLY)
             unfinished = path in self._staged or plan.applied != 0

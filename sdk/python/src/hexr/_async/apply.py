@@ -67,7 +67,7 @@ async def _works(plan: Plan, secret: Secret) -> bool:
 
 
 async def _apply_and_verify(plan: Plan, secret: Secret) -> None:
-    failed = await _failure("apply", plan.apply, StrictSecret(secret), apply_problem)
+    failed = await _failure("apply", plan.apply, secret, apply_problem)
     failed = failed or await _failure("verify", plan.verify, secret, verify_problem)
     if failed is not None:
         raise failed
@@ -81,7 +81,7 @@ async def _failure(
         return None
     kind = ""
     try:
-        problem = judge(await _tasks.result(function(secret)))
+        problem = judge(await _tasks.result(function(StrictSecret(secret))))
     except FormattedError as err:
         kind, problem = "TypeError", str(err)
     except Exception as err:

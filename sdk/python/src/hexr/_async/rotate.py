@@ -34,8 +34,8 @@ async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -
     if plan.apply is None:
         return await _under_lease(transport, plan, overdue)
     await refuse_provisioner(transport, plan.path)
-    if plan.applied:  # by a Rotator's previous try
-        await repair(transport, plan)
+    if plan.applied and await repair(transport, plan):  # a newer version has ended a Rotator's previous try
+        plan.generation = 0
     try:
         return await _under_lease(transport, plan, overdue)
     except HexrError as err:

@@ -68,7 +68,7 @@ def _works(plan: Plan, secret: Secret) -> bool:
 
 
 def _apply_and_verify(plan: Plan, secret: Secret) -> None:
-    failed = _failure("apply", plan.apply, StrictSecret(secret), apply_problem)
+    failed = _failure("apply", plan.apply, secret, apply_problem)
     failed = failed or _failure("verify", plan.verify, secret, verify_problem)
     if failed is not None:
         raise failed
@@ -82,7 +82,7 @@ def _failure(
         return None
     kind = ""
     try:
-        problem = judge(_threads.result(function(secret)))
+        problem = judge(_threads.result(function(StrictSecret(secret))))
     except FormattedError as err:
         kind, problem = "TypeError", str(err)
     except Exception as err:

@@ -35,8 +35,8 @@ def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
     if plan.apply is None:
         return _under_lease(transport, plan, overdue)
     refuse_provisioner(transport, plan.path)
-    if plan.applied:  # by a Rotator's previous try
-        repair(transport, plan)
+    if plan.applied and repair(transport, plan):  # a newer version has ended a Rotator's previous try
+        plan.generation = 0
     try:
         return _under_lease(transport, plan, overdue)
     except HexrError as err:
