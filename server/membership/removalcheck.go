@@ -9,13 +9,10 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
-	"github.com/hexrdev/hexrd/node"
-	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
 // CheckRemoval refuses the removal of a member if the cluster would stop. It returns how many members were removed before. It
@@ -36,7 +33,10 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		return removed, noQuorumLeft(id + " is the only voter and cannot be removed: join another node first, or stop this one to shut down the cluster")
 	}
 	next := slices.DeleteFunc(votersOf(st), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
-	unfit := s.unfit(ctx, next)
+	unfit, err := s.unfit(ctx, next)
+	if err != nil {
+		return removed, err
+	}
 	return removed, cmp.Or(checkQuorum(id, next, unfit), checkQuorum(id, inTheEnd, unfit))
 }
 
@@ -60,34 +60,6 @@ func checkQuorum(id string, left []*fsmpb.Server, unfit map[string]string) error
 // votersOf returns the voters of raft's committed configuration, in a new slice.
 func votersOf(st *fsm.State) []*fsmpb.Server {
 	return slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
-}
-
-// unfit returns the servers that a quorum can't rely on now, by ID and with the reason. Call it after Replica.CatchUp: the entry
-// which that appends exposes a stuck server even in an idle cluster.
-//
-// A server must store that entry within a leader's lease. It answers no heartbeat while it syncs, so a leader that needed a slower
-// one would step down at every write.
-func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) map[string]string {
-	index := s.Store.State().Index
-	if r, ok := s.Replica.(interface{ Status() node.Status }); ok { // the store does not count that entry
-		index = r.Status().LastIndex
-	}
-	others := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
-	answers := cluster.AskAll(ctx, others, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-		lease, cancel := context.WithTimeout(ctx, node.DefaultLease)
-		defer cancel()
-		return standing.Ask(lease, index, func() (*clusterpb.StatusResponse, error) { return s.askStatus(ctx, srv) })
-	})
-	why := map[string]string{}
-	for _, a := range answers {
-		switch standing.Of(a.Value, a.Err) {
-		case standing.Down:
-			why[a.Member.GetId()] = "can't be reached"
-		case standing.Behind:
-			why[a.Member.GetId()] = "is behind the leader or has a slow disk"
-		}
-	}
-	return why
 }
 
 // askStatus asks a server for its status. This node itself counts as having answered, with no status.

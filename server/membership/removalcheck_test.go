@@ -5,8 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cluster"
@@ -16,7 +14,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
-	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
@@ -59,35 +56,6 @@ func TestStartingNodeIsNoQuorum(t *testing.T) {
 	n1 := serviceOf(&voters{ids: []string{"n1", "n2"}}, map[string]string{"n2": "starting"})
 	if _, err := n1.CheckRemoval(t.Context(), "n1"); err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
 		t.Error(err)
-	}
-}
-
-// withEntry is a leader whose log has one entry.
-type withEntry struct{ *voters }
-
-func (withEntry) Status() node.Status { return node.Status{LastIndex: 1} }
-
-// TestSlowDiskIsNoQuorum: without n2, the leader would lose its lease during each of n3's syncs. Under load, a disk with 200 ms
-// syncs needs two of them for a new entry.
-func TestSlowDiskIsNoQuorum(t *testing.T) {
-	t.Parallel()
-	for milliseconds, safe := range map[time.Duration]bool{200: true, 400: true, 600: false, 1200: false} {
-		synctest.Test(t, func(t *testing.T) {
-			r, stored := &voters{ids: []string{"n1", "n2", "n3"}}, time.Now().Add(milliseconds*time.Millisecond)
-			n1 := serviceOf(r, nil)
-			n1.Replica, n1.Peers = withEntry{r}, others{status: func(id string) (*clusterpb.StatusResponse, error) {
-				if id == "n3" && time.Now().Before(stored) {
-					return &clusterpb.StatusResponse{Role: "follower"}, nil
-				}
-				return &clusterpb.StatusResponse{Role: "follower", LastIndex: 1}, nil
-			}}
-			if _, err := n1.CheckRemoval(t.Context(), "n3"); err != nil {
-				t.Errorf("the slow node can't be removed: %v", err)
-			}
-			if _, err := n1.CheckRemoval(t.Context(), "n2"); (err == nil) != safe {
-				t.Errorf("n3 takes %d ms: %v", milliseconds, err)
-			}
-		})
 	}
 }
 

@@ -28,7 +28,11 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 		return nil, nil
 	}
 	others, _ := st.Without(id)
-	if len(others)-len(s.unfit(ctx, others)) <= len(votersOf(st))/2 {
+	unfit, err := s.unfit(ctx, others)
+	if err != nil {
+		return nil, err
+	}
+	if len(others)-len(unfit) <= len(votersOf(st))/2 {
 		return nil, refusal.NotYet.With("quorum still depends on the old disk of " + id + ": check `hexrd status`, and repair the nodes that are down or behind")
 	}
 	return old.GetAuditKey(), nil
