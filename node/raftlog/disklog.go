@@ -45,6 +45,9 @@ func openDisk(dir string, log *slog.Logger, w watchdog) (*diskLog, error) {
 	if err := durable.MakeDir(path); err != nil {
 		return nil, fmt.Errorf("open raft log: %w", err)
 	}
+	if _, err := segment.NewFiler(path, walfs.New()).List(); errors.Is(err, wal.ErrCorrupt) { // the log itself may be intact
+		return nil, fmt.Errorf("open raft log: a .wal file in %s does not have a segment's name: move it out of that directory", path)
+	}
 	l, err := openWAL(path, log)
 	if err != nil {
 		return nil, openError("open raft log", err)

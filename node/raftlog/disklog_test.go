@@ -3,6 +3,8 @@ package raftlog
 import (
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -118,5 +120,17 @@ func TestLateCompactionLeavesAnEmptyLogIntact(t *testing.T) {
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Damage would make the node advise its operator to discard the disk.
+func TestStrayFileIsNoDamage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, walDir), 0o700), os.WriteFile(filepath.Join(dir, walDir, "copy.wal"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := openTestDisk(dir); err == nil || errors.Is(err, ErrDamaged) {
+		t.Error(err)
 	}
 }
