@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/progress"
 )
 
 // output prints results as text and tables for people, or as one JSON object a line with the API's field names.
@@ -130,4 +131,9 @@ func terminal(w io.Writer) io.Writer {
 		return f
 	}
 	return nil
+}
+
+// progressLine returns a progress line on standard error, which shows nothing unless that is a terminal.
+func progressLine(cmd *cobra.Command) *progress.Line {
+	return progress.New(terminal(cmd.ErrOrStderr()))
 }
