@@ -41,7 +41,7 @@ func openGoogle(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 }
 
 func (b *googleBucket) NewTypedWriter(ctx context.Context, key, contentType string, o *driver.WriterOptions) (driver.Writer, error) {
-	insert := b.objects.Insert(b.name, &storage.Object{Name: key})
+	insert := b.objects.Insert(b.name, &storage.Object{Name: key}).WithRetry(nil, uploadRetryPolicy())
 	if o.IfNotExist {
 		insert.IfGenerationMatch(0)
 	}
@@ -71,7 +71,7 @@ func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, l
 	if offset != 0 || length >= 0 {
 		return nil, errUnsupported
 	}
-	resp, err := b.objects.Get(b.name, key).Context(ctx).Download() //nolint:bodyclose // the reader closes it
+	resp, err := retryGoogle(ctx, b.objects.Get(b.name, key).Context(ctx).Download) //nolint:bodyclose // the reader closes it
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (r googleReader) Attributes() *driver.ReaderAttributes {
 func (googleReader) As(any) bool { return false }
 
 func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*driver.ListPage, error) {
-	resp, err := b.objects.List(b.name).Prefix(o.Prefix).Delimiter(o.Delimiter).PageToken(string(o.PageToken)).Context(ctx).Do()
+	resp, err := retryGoogle(ctx, b.objects.List(b.name).Prefix(o.Prefix).Delimiter(o.Delimiter).PageToken(string(o.PageToken)).Context(ctx).Do)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,10 @@ func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*d
 }
 
 func (b *googleBucket) Delete(ctx context.Context, key string, _ *driver.DeleteOptions) error {
-	return b.objects.Delete(b.name, key).Context(ctx).Do()
+	_, err := retryGoogle(ctx, func(...googleapi.CallOption) (any, error) {
+		return nil, b.objects.Delete(b.name, key).Context(ctx).Do()
+	})
+	return err
 }
 
 func (b *googleBucket) ErrorCode(err error) gcerrors.ErrorCode {

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"mime"
+	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -21,7 +23,7 @@ import (
 	"google.golang.org/api/storage/v1"
 )
 
-// googleStorage is as much of Google's JSON API as a bucket of backups needs: uploads in chunks, downloads, lists of
+// googleStorage is as much of Google's JSON API as a bucket of backups needs: whole and chunked uploads, downloads, lists of
 // two objects at a time, deletions. It takes calls with a token alone.
 type googleStorage struct {
 	mu      sync.Mutex
@@ -88,7 +90,33 @@ func answer(w http.ResponseWriter, what any) {
 	_ = json.NewEncoder(w).Encode(what)
 }
 
+// whole stores a small object, which comes in one request after its metadata.
+func (g *googleStorage) whole(w http.ResponseWriter, r *http.Request) {
+	_, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	parts := multipart.NewReader(r.Body, params["boundary"])
+	var object storage.Object
+	part, err := parts.NextPart()
+	if err == nil {
+		err = json.NewDecoder(part).Decode(&object)
+	}
+	if err == nil {
+		part, err = parts.NextPart()
+	}
+	if err == nil {
+		g.objects[object.Name], err = io.ReadAll(part)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	answer(w, object)
+}
+
 func (g *googleStorage) begin(w http.ResponseWriter, r *http.Request) {
+	if r.FormValue("uploadType") == "multipart" {
+		g.whole(w, r)
+		return
+	}
 	var object storage.Object
 	if r.FormValue("uploadType") != "resumable" || json.NewDecoder(r.Body).Decode(&object) != nil {
 		http.Error(w, "large objects come in chunks", http.StatusBadRequest)
