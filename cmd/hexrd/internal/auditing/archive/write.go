@@ -86,10 +86,11 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 			return to, err
 		}
 	}
-	if err := w.tidy(ctx); err != nil {
-		return to, err
+	err = c.AuditArchived(ctx, []byte(signed.GetCheckpoint()))
+	if err := w.tidy(ctx); err != nil && ctx.Err() == nil {
+		o.Log.Warn("the archive is complete, but leftover files may take up space; check that the archiver may list and delete files", "error", err)
 	}
-	if err := c.AuditArchived(ctx, []byte(signed.GetCheckpoint())); err != nil {
+	if err != nil {
 		return to, fmt.Errorf("the archive was written, but could not be recorded in the cluster: %w", err)
 	}
 	return to, nil
