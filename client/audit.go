@@ -102,7 +102,7 @@ func tail(ctx context.Context, n grpc.ClientConnInterface, req *hexrv1.TailReque
 
 // AuditVerify streams what a caller needs to recompute the audit tree with audit.Verifier: the
 // roots that the nodes claim, then every encoded row. If a node ends the stream within Config.Timeout, it begins anew at
-// another one, with a header.
+// another one, with a header. Each try sends req as it is then, so the callbacks may advance it.
 func (c *Client) AuditVerify(ctx context.Context, req *hexrv1.VerifyRequest, header func(*hexrv1.VerifyHeader) error, row func([]byte) error) error {
 	_, err := call(ctx, c, func(_ context.Context, n grpc.ClientConnInterface) (struct{}, error) {
 		return struct{}{}, verify(ctx, n, req, header, row) // with the caller's ctx: AttemptTimeout is too short for it

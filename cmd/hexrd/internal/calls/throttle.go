@@ -1,4 +1,4 @@
-// Package calls has the calls that runs and imports share. They wait while the caller is over its rate limit.
+// Package calls has the calls that several commands share. They wait while the caller is over its rate limit.
 package calls
 
 import (

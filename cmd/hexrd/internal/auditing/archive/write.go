@@ -16,6 +16,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 )
 
@@ -185,9 +186,9 @@ func (w *writer) visit(level uint, index uint64, hash []byte) {
 
 // copyRows takes the rows that are missing from the cluster.
 func (w *writer) copyRows(ctx context.Context, c *client.Client, to audit.Checkpoint) error {
-	var next uint64 // row that the node sends
-	err := c.AuditVerify(ctx, &hexrv1.VerifyRequest{From: w.tree.Size(), Size: to.Size}, func(h *hexrv1.VerifyHeader) error {
-		if next = h.GetFirst(); next > w.tree.Size() {
+	err := calls.AuditRows(ctx, c, &hexrv1.VerifyRequest{From: w.tree.Size(), Size: to.Size}, func(h *hexrv1.VerifyHeader) error {
+		next := h.GetFirst()
+		if next > w.tree.Size() {
 			return fmt.Errorf("%w: this archive lacks the rows from %d to before %d; start a new one with --from an archive that has them",
 				audit.ErrRemoved, w.tree.Size(), next)
 		}
@@ -195,12 +196,7 @@ func (w *writer) copyRows(ctx context.Context, c *client.Client, to audit.Checkp
 			return errOtherHistory
 		}
 		return nil
-	}, func(row []byte) error {
-		if next++; next <= w.tree.Size() { // another node sends them again, since the first one ended
-			return nil
-		}
-		return w.add(ctx, to.Cluster, row)
-	})
+	}, func(row []byte) error { return w.add(ctx, to.Cluster, row) })
 	if err == nil {
 		_, err = w.verifier.Finish()
 	}

@@ -12,12 +12,14 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Verification recomputes the audit tree from all rows, and compares it with what others say of it.
 type Verification struct {
-	AllowMissing bool // a node that gives no root is no failure
+	AllowMissing bool                     // a node that gives no root is no failure
+	Progress     func(done, total uint64) // is told how many rows are verified; may be nil
 
 	Before  *audit.Checkpoint // what Load read, or nil
 	Now     audit.Checkpoint  // how many rows there are, and their root
@@ -51,7 +53,7 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 	if v.Before != nil {
 		req.Sizes = []uint64{v.Before.Size}
 	}
-	if err := c.AuditVerify(ctx, req, v.header, func(row []byte) error { return v.verifier.Add(row) }); err != nil {
+	if err := calls.AuditRows(ctx, c, req, v.header, v.add); err != nil {
 		return err
 	}
 	root, err := v.verifier.Finish()
@@ -74,7 +76,7 @@ const afterRecovery = "If a restore or recovery has dropped the checkpoint's las
 
 // VerifyArchive takes the rows of an archive, and asks no node. key is the log's.
 func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string) error {
-	v.verifier = audit.NewVerifier(audit.NewTree())
+	v.verifier, v.Now = audit.NewVerifier(audit.NewTree()), a.Checkpoint
 	v.verifier.Expect("the archive's checkpoint", a.Size, a.Root)
 	if v.Before != nil {
 		if _, err := audit.OpenCheckpoint(v.note, key); err != nil {
@@ -88,7 +90,7 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	}
 	for row, err := range a.Rows(ctx, audit.Query{}) {
 		if err == nil {
-			err = v.verifier.Add(row)
+			err = v.add(row)
 		}
 		if err != nil {
 			return err
@@ -97,8 +99,14 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	if _, err := v.verifier.Finish(); err != nil {
 		return err
 	}
-	v.Now = a.Checkpoint
 	return nil
+}
+
+func (v *Verification) add(row []byte) error {
+	if v.Progress != nil && v.verifier.Rows%audit.TileWidth == 0 {
+		v.Progress(v.verifier.Rows, v.Now.Size-v.First)
+	}
+	return v.verifier.Add(row)
 }
 
 // WitnessedUntil returns the time up to which witnesses vouch for an archive; witnessed is the part that they signed. It is the
@@ -109,13 +117,13 @@ func WitnessedUntil(ctx context.Context, witnessed *archive.Archive, by audit.Wi
 	return slices.MinFunc([]time.Time{time.Unix(0, last.Time), by.SignedAt(witnessed.Note)}, time.Time.Compare), err
 }
 
-// header begins anew: a client that moves on to another node starts over.
+// header records the roots that the rows must lead to.
 func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 	tree, err := audit.RestoreTree(h.GetFirst(), h.GetRange())
 	if err != nil {
 		return err
 	}
-	v.verifier, v.First, v.Agree, v.Absent = audit.NewVerifier(tree), h.GetFirst(), nil, nil
+	v.verifier, v.First = audit.NewVerifier(tree), h.GetFirst()
 	if len(h.GetClusterId()) != 16 {
 		return errors.New("the node reported no cluster ID")
 	}
