@@ -1,6 +1,6 @@
 # Without SPIRE, with every service and every addition to pods.
 identity: builtin
-archive: "azblob://audit/hexrd/"
+archive: "azblob://audit/hexrd/?storage_account=acme"
 backup: {separate: true}
 witness: true
 example: true

@@ -45,8 +45,8 @@ forceUpgrade: false
 # Every read adds an audit row: at 100 reads a second, 10Gi is too small after about ten days. See "Disk size" in deploy/README.md.
 storage: {size: 10Gi, class: ""}
 
-# Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://..., or file:/backups/ for a volume in this cluster,
-# to try it out: nodes can't restore from there.
+# Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://CONTAINER/?storage_account=ACCOUNT, or file:/backups/ for a volume
+# of storage.size in this cluster, to try it out: nodes can't restore from there. Each backup is a full copy of the store.
 # With separate, they run in a pod whose identity can do nothing else, and otherwise in the operator's. A cluster from
 # before 0.3 needs `hexrd upgrade finish` first.
 backup: {to: "file:/backups/", every: 1h, keep: 48, separate: false}
