@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/localstate"
@@ -24,6 +26,9 @@ passphrase (age). Whoever has both can read every key, including hidden ones. Ru
 nodes restart, which delays calls for a moment. The command fails unless the copy opens.` + passphraseHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file := args[0]
+			if file == "-" {
+				return exit.WrongUsage(bucket.ErrDash)
+			}
 			if err := dev.CheckBackup(*dir, file); err != nil {
 				return err
 			}
@@ -75,6 +80,9 @@ Projects keep their place relative to the home directory. For one that is elsewh
 }
 
 func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
+	if file == "-" {
+		return exit.WrongUsage(bucket.ErrDash)
+	}
 	in, err := os.Open(file)
 	if err != nil {
 		return err

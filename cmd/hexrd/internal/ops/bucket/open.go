@@ -21,12 +21,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// ErrDash refuses the name -, by which users mean a pipe.
+var ErrDash = errors.New("this command cannot use - for standard input or output: specify a path, such as ./- for a file with that name")
+
 // Open opens the folder of a place, and returns the name of the file that the place names in it. A place is a path, or file:PATH,
 // s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME. The name is empty if the place is a folder itself: one that ends
 // in a slash, a whole bucket, or a local directory.
 func Open(ctx context.Context, place string) (f *Folder, name string, err error) {
 	scheme, rest, _ := strings.Cut(place, ":")
 	switch file, local := LocalPath(place); {
+	case place == "-":
+		return nil, "", ErrDash
 	case scheme == "file" && strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, "///"):
 		return nil, "", errors.New("a file URL cannot have a host: use file:/PATH")
 	case local:
