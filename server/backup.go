@@ -40,10 +40,23 @@ type Backup struct {
 	LogKey      string           // as `hexrd audit key` prints it; a forged backup has another
 }
 
+// BackupSource is a backup to verify or restore.
+type BackupSource struct {
+	Reader io.Reader
+	Opener keyring.Opener
+	// Progress is told how many of the backup's audit rows are verified, after Reader has been read. It may be nil.
+	Progress func(done, total uint64)
+}
+
 // VerifyBackup reads all of a backup, with the help of an empty directory.
 func VerifyBackup(ctx context.Context, dir string, in io.Reader, opener keyring.Opener) (Backup, error) {
+	return BackupSource{Reader: in, Opener: opener}.Verify(ctx, dir)
+}
+
+// Verify is [VerifyBackup] with progress reports.
+func (from BackupSource) Verify(ctx context.Context, dir string) (Backup, error) {
 	const nobody = "verify" // no node of that name takes part in anything
-	u, err := unpack(ctx, node.Config{ID: nobody, Dir: dir, Address: nobody}, in, opener)
+	u, err := unpack(ctx, node.Config{ID: nobody, Dir: dir, Address: nobody}, from)
 	if err != nil {
 		return Backup{}, err
 	}
@@ -59,11 +72,11 @@ type unpacked struct {
 
 // unpack also verifies everything that can be: blocks by their checksums, rows by the keys that open them, and
 // the audit by the signatures in the backup.
-func unpack(ctx context.Context, c node.Config, in io.Reader, opener keyring.Opener) (u unpacked, err error) {
+func unpack(ctx context.Context, c node.Config, from BackupSource) (u unpacked, err error) {
 	var header *nodepb.BackupHeader
-	if err := node.Unpack(ctx, c.Dir, in, func(h *nodepb.BackupHeader) (_ *seal.Keyring, err error) {
+	if err := node.Unpack(ctx, c.Dir, from.Reader, func(h *nodepb.BackupHeader) (_ *seal.Keyring, err error) {
 		header = h
-		u.keys, err = opener.Open(ctx, h)
+		u.keys, err = from.Opener.Open(ctx, h)
 		return u.keys, err
 	}); err != nil {
 		return u, err
@@ -73,7 +86,7 @@ func unpack(ctx context.Context, c node.Config, in io.Reader, opener keyring.Ope
 		return u, err
 	}
 	if u.Holdings, err = u.survivor.Holdings(ctx); err == nil {
-		err = u.verifyAudit(ctx, u.survivor.Store(), header.GetCheckpoint())
+		err = u.verifyAudit(ctx, u.survivor.Store(), header.GetCheckpoint(), from.Progress)
 	}
 	if err == nil {
 		u.LogKey, err = audit.LogKey(u.ClusterID, u.keys.LogKey().Public().(ed25519.PublicKey))
@@ -85,7 +98,7 @@ func unpack(ctx context.Context, c node.Config, in io.Reader, opener keyring.Ope
 }
 
 // verifyAudit recomputes the audit tree from its rows, and compares it with the signed checkpoint.
-func (b *Backup) verifyAudit(ctx context.Context, s *store.Store, signed []byte) (err error) {
+func (b *Backup) verifyAudit(ctx context.Context, s *store.Store, signed []byte, progress func(done, total uint64)) (err error) {
 	const page = 500
 	st := s.State()
 	b.ClusterID, b.TrustDomain = st.ClusterID, st.TrustDomain
@@ -118,6 +131,9 @@ func (b *Backup) verifyAudit(ctx context.Context, s *store.Store, signed []byte)
 			}
 		}
 		from += uint64(len(rows))
+		if progress != nil {
+			progress(v.Rows, st.Size-st.RemovedRows)
+		}
 	}
 	if _, err := v.Finish(); err != nil {
 		return fmt.Errorf("verify the audit log: %w", err)

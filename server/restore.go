@@ -28,8 +28,13 @@ import (
 // recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
 // Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener) (b Backup, err error) {
+	return BackupSource{Reader: in, Opener: opener}.Restore(ctx, c)
+}
+
+// Restore is [Restore] with progress reports.
+func (from BackupSource) Restore(ctx context.Context, c Config) (b Backup, err error) {
 	err = fillDataDir(ctx, c, func(identity *nodeIdentity) (err error) {
-		b, err = restore(ctx, c, identity, in, opener)
+		b, err = restore(ctx, c, identity, from)
 		return err
 	})
 	if err != nil {
@@ -107,7 +112,7 @@ func beginRestore(dir string) (stay []string, err error) {
 	return stay, removeBut(dir, stay)
 }
 
-func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader, opener keyring.Opener) (Backup, error) {
+func restore(ctx context.Context, c Config, identity *nodeIdentity, from BackupSource) (Backup, error) {
 	id, td := identity.nodeID, identity.td.Name()
 	own, err := keyring.MakeOwnKeys(ctx, keyring.NodeKeyFile{Dir: c.DataDir, Logger: c.logger()}, c.Unseal, id)
 	if err != nil {
@@ -116,7 +121,7 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 	if err := refuseSurvivors(ctx, c.Join, identity, own.Audit); err != nil {
 		return Backup{}, err
 	}
-	u, err := unpack(ctx, node.Config{ID: id, Dir: c.DataDir, Address: c.advertise()}, in, opener)
+	u, err := unpack(ctx, node.Config{ID: id, Dir: c.DataDir, Address: c.advertise()}, from)
 	if err != nil {
 		return Backup{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/progress"
 )
 
 func newAuditVerifyCommand() *cobra.Command {
@@ -42,7 +43,8 @@ have signed a row from the last two hours (see --witnessed-after).`,
 			if after == nil || cmd.Flags().Changed("witnessed-after") && archived.witnesses.file == "" {
 				return exit.Usagef("--witnessed-after takes a time and requires --witnesses")
 			}
-			v := &auditreview.Verification{AllowMissing: missing}
+			line := progressLine(cmd)
+			v := &auditreview.Verification{AllowMissing: missing, Progress: verifiedRows(line)}
 			if seen != "" {
 				if err := v.Load(seen); err != nil {
 					return err
@@ -50,7 +52,9 @@ have signed a row from the last two hours (see --witnessed-after).`,
 			}
 			if archived.place != "" {
 				return archived.read(cmd, func(ctx context.Context, whole, trusted *archive.Archive) error {
-					if err := v.VerifyArchive(ctx, whole, archived.key); err != nil {
+					err := v.VerifyArchive(ctx, whole, archived.key)
+					line.Clear()
+					if err != nil {
 						return err
 					}
 					if trusted == whole {
@@ -68,6 +72,7 @@ have signed a row from the last two hours (see --witnessed-after).`,
 				})
 			}
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
+			line.Clear()
 			if err != nil {
 				return err
 			}
@@ -79,6 +84,11 @@ have signed a row from the last two hours (see --witnessed-after).`,
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "file with a signed checkpoint that you saved earlier")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "do not fail if a node reports no root")
 	return cmd
+}
+
+// verifiedRows shows the progress of an audit log's verification.
+func verifiedRows(line *progress.Line) func(done, total uint64) {
+	return func(done, total uint64) { line.Showf("verifying: %d of %d audit rows", done, total) }
 }
 
 func showVerified(o output, v *auditreview.Verification) error {

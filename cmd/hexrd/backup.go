@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"time"
@@ -23,7 +22,7 @@ import (
 const placesHelp = `A location (PLACE) is a path, file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME.
 A trailing slash makes it a directory. Credentials are found the same way as by the cloud's own
 tools. Pass options for the cloud's client as query parameters:
-s3://backups/?region=eu-central-1.`
+s3://backups/?region=eu-central-1 or azblob://backups/?storage_account=ACCOUNT.`
 
 func newBackupCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -41,13 +40,14 @@ unseals the cluster, can decrypt them. For the dev cluster, use "hexrd dev backu
 
 func newBackupCreateCommand() *cobra.Command {
 	var to string
-	cmd := clientCommand("create", "Back up the running cluster now", cobra.NoArgs,
+	var cmd *cobra.Command
+	cmd = clientCommand("create", "Back up the running cluster now", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			f, name, err := bucket.Open(ctx, to)
 			if err != nil {
 				return exit.WrongUsage(err)
 			}
-			made, err := backup.Create(ctx, c, f, name)
+			made, err := backup.Create(ctx, c, f, name, progressLine(cmd))
 			if err := errors.Join(err, f.Close()); err != nil {
 				return err
 			}
@@ -116,19 +116,18 @@ checkpoint, which a majority of the members signed. This needs no cluster, but T
 room for the backup.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o := outputOf(cmd)
-			return withBackup(cmd, args[0], shares, unsealers, func(ctx context.Context, in io.Reader, opener keyring.Opener) (err error) {
+			b, err := withBackup(cmd, args[0], shares, unsealers, func(ctx context.Context, from server.BackupSource) (server.Backup, error) {
 				dir, err := os.MkdirTemp("", "hexrd-verify-")
 				if err != nil {
-					return err
+					return server.Backup{}, err
 				}
-				defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-				b, err := server.VerifyBackup(ctx, dir, in, opener)
-				if err != nil {
-					return err
-				}
-				return showBackup(o, b)
+				b, err := from.Verify(ctx, dir)
+				return b, errors.Join(err, os.RemoveAll(dir))
 			})
+			if err != nil {
+				return err
+			}
+			return showBackup(outputOf(cmd), b)
 		},
 	}
 	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with recovery key shares, comma-separated; - reads standard input")
@@ -159,21 +158,21 @@ and a token from ` + "`hexrd token create NODE-ID`" + `. Use --replace when reus
 			if err != nil {
 				return err
 			}
-			return withBackup(cmd, args[0], shares, cfg.Unseal, func(ctx context.Context, in io.Reader, opener keyring.Opener) error {
-				b, err := server.Restore(ctx, cfg, in, opener)
-				if err != nil {
-					return err
-				}
-				if err := showBackup(o, b); err != nil || o.json {
-					return err
-				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it is already running. It becomes leader within seconds; until then "+
-					"`hexrd status` may report no quorum or no cluster.\n"+
-					"Then run `hexrd join` on each other node, with an empty data directory and, if tokens are required, one from "+
-					"`hexrd token create NODE-ID --replace`.\n"+
-					"All changes made after the backup are lost, including blocks, rotations and a new recovery key: repeat them")
-				return err
+			b, err := withBackup(cmd, args[0], shares, cfg.Unseal, func(ctx context.Context, from server.BackupSource) (server.Backup, error) {
+				return from.Restore(ctx, cfg)
 			})
+			if err != nil {
+				return err
+			}
+			if err := showBackup(o, b); err != nil || o.json {
+				return err
+			}
+			_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it is already running. It becomes leader within seconds; until then "+
+				"`hexrd status` may report no quorum or no cluster.\n"+
+				"Then run `hexrd join` on each other node, with an empty data directory and, if tokens are required, one from "+
+				"`hexrd token create NODE-ID --replace`.\n"+
+				"All changes made after the backup are lost, including blocks, rotations and a new recovery key: repeat them")
+			return err
 		},
 	}
 	addNodeFlags(cmd.Flags())
@@ -181,25 +180,30 @@ and a token from ` + "`hexrd token create NODE-ID`" + `. Use --replace when reus
 	return cmd
 }
 
-// withBackup opens a backup, and passes it to do with the shares or unsealers that open its keyring.
-func withBackup(cmd *cobra.Command, where string, shares, unsealers []string, do func(context.Context, io.Reader, keyring.Opener) error) (err error) {
+// withBackup opens a backup, and passes it to do with the shares or unsealers that open its keyring. It shows the progress.
+func withBackup(cmd *cobra.Command, where string, shares, unsealers []string,
+	do func(context.Context, server.BackupSource) (server.Backup, error),
+) (b server.Backup, err error) {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	opener := keyring.Opener{Unsealers: unsealers}
 	if opener.Shares, err = readShares(shares); err != nil {
-		return exit.WrongUsage(err)
+		return b, exit.WrongUsage(err)
 	}
 	f, name, err := bucket.Open(ctx, where)
 	if err != nil {
-		return exit.WrongUsage(err)
+		return b, exit.WrongUsage(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	in, err := backup.Read(ctx, f, name)
+	in, size, err := backup.Read(ctx, f, name)
 	if err != nil {
-		return err
+		return b, err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
-	return do(ctx, in, opener)
+	reading, verifying := progressLine(cmd), progressLine(cmd) // the second replaces the first at once
+	defer reading.Clear()
+	defer verifying.Clear()
+	return do(ctx, server.BackupSource{Reader: reading.Reader(in, "reading the backup", size), Opener: opener, Progress: verifiedRows(verifying)})
 }
 
 func showBackup(o output, b server.Backup) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/progress"
 )
 
 // Stored is a backup that is complete in its folder.
@@ -23,7 +24,8 @@ type Stored struct {
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
 // time. Create refuses to replace a file, which may be the only backup from before an upgrade.
-func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
+func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string, line *progress.Line) (Stored, error) {
+	defer line.Clear()
 	if name != "" && f.Has(ctx, name) { // spares a node the work
 		return Stored{}, nameTaken(name)
 	}
@@ -33,7 +35,7 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	}
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
-	switch s.Size, err = f.Upload(ctx, s.Name, b); {
+	switch s.Size, err = f.Upload(ctx, s.Name, line.Reader(b, "backing up", 0)); {
 	case errors.Is(err, fs.ErrExist) && name != "":
 		return Stored{}, nameTaken(name)
 	case errors.Is(err, fs.ErrExist):
@@ -51,14 +53,14 @@ func nameTaken(name string) error {
 	return fmt.Errorf("%s exists: use another name, or a directory, where each backup gets a unique name", name)
 }
 
-// Read opens a backup. If name is empty, its error names the newest backups in the folder.
-func Read(ctx context.Context, f *bucket.Folder, name string) (io.ReadCloser, error) {
+// Read opens a backup, and returns its size. If name is empty, its error names the newest backups in the folder.
+func Read(ctx context.Context, f *bucket.Folder, name string) (io.ReadCloser, int64, error) {
 	if name == "" {
-		return nil, askForName(ctx, f)
+		return nil, 0, askForName(ctx, f)
 	}
-	r, err := f.Download(ctx, name)
+	r, size, err := f.Download(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no backup %s: to list the backups in a directory, add a trailing slash", name)
+		return nil, 0, fmt.Errorf("there is no backup %s: to list the backups in a directory, add a trailing slash", name)
 	}
-	return r, err
+	return r, size, err
 }

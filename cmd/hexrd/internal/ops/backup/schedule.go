@@ -87,7 +87,7 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
 	// backup old at once, and new ones would push out the whole history within seconds.
 	next = time.Now().Add(s.Every)
-	made, err := Create(ctx, c, f, "")
+	made, err := Create(ctx, c, f, "", nil)
 	if err != nil {
 		return next, err
 	}

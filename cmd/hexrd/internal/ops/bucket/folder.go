@@ -126,16 +126,16 @@ func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size in
 	return size, err
 }
 
-// Download opens a file; fs.ErrNotExist if there is none.
-func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, error) {
+// Download opens a file; fs.ErrNotExist if there is none. The size is not positive if the bucket doesn't report it.
+func (f *Folder) Download(ctx context.Context, name string) (_ io.ReadCloser, size int64, _ error) {
 	r, err := f.bucket.NewReader(ctx, f.prefix+name, nil)
 	switch {
 	case isMissing(err):
-		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+		return nil, 0, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	case err != nil:
-		return nil, err
+		return nil, 0, err
 	}
-	return download{r}, nil
+	return download{r}, r.Size(), nil
 }
 
 // isMissing reports whether the bucket answered that a file does not exist. Azure's driver gives a DNS failure the same code.
@@ -160,7 +160,7 @@ func (d download) Read(p []byte) (int, error) {
 func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 	ctx, cancel := f.bounded(ctx)
 	defer cancel()
-	r, err := f.Download(ctx, name)
+	r, _, err := f.Download(ctx, name)
 	if err != nil {
 		return nil, err
 	}
