@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/hexrdev/hexrd/audit"
@@ -13,8 +14,8 @@ const (
 	runBlock = 128      // postings of a block of it
 )
 
-// index finds the audit rows of a caller or of a path. Each audit row has a posting of its
-// caller, and one of its path. The postings of runRows rows are sorted and written together,
+// index finds the audit rows of a term. Each audit row has a posting for each of its
+// terms. The postings of runRows rows are sorted and written together,
 // as a run: as rows of their own, at random places, they would keep a large store's disk
 // busy with compactions.
 //
@@ -22,47 +23,62 @@ const (
 // path that was asked for a hundred times are found in some 30 ms. For far more rows,
 // runs would have to be merged into longer ones.
 type index struct {
-	rows    uint64    // of a run
-	block   int       // postings of a block
-	first   uint64    // of the rows that no run holds yet
-	filling []posting // of those
+	rows    uint64            // of a run
+	block   int               // postings of a block
+	first   uint64            // of the rows that no run holds yet
+	filling map[term][]uint64 // those rows, ascending; queries share the slices, so they are only appended to
 }
 
 // add a row, and write the run that it fills.
 func (x *index) add(w *writer, row *audit.Row) {
-	x.note(w.codec.keys, row)
+	x.note(row)
 	if row.Index+1-x.first == x.rows {
 		x.write(w)
 	}
 }
 
-func (x *index) write(w *writer) {
-	slices.SortFunc(x.filling, posting.compare)
-	for block := range slices.Chunk(x.filling, x.block) {
-		w.Set(tableRun, blockKey(x.first, block[0]), packPostings(x.first, block))
-	}
-	x.first, x.filling = x.first+x.rows, x.filling[:0]
+func (x *index) note(row *audit.Row) {
+	rowTerms(row, func(t term) { x.filling[t] = append(x.filling[t], row.Index) })
 }
 
-func (x *index) note(keys *seal.Keyring, row *audit.Row) {
-	x.filling = append(x.filling, posting{postingKey(keys, postedCaller, row.Caller), row.Index})
-	if row.TakenFor != "" && row.TakenFor != row.Caller {
-		x.filling = append(x.filling, posting{postingKey(keys, postedCaller, row.TakenFor), row.Index})
+func (x *index) write(w *writer) {
+	for block := range slices.Chunk(x.postings(w.codec.keys), x.block) {
+		w.Set(tableRun, blockKey(x.first, block[0]), packPostings(x.first, block))
 	}
-	if row.Path != "" {
-		x.filling = append(x.filling, posting{postingKey(keys, postedPath, row.Path), row.Index})
+	x.first += x.rows
+	clear(x.filling)
+}
+
+// postings returns those of the run that is filling, in order.
+func (x *index) postings(keys *seal.Keyring) []posting {
+	byKey, count := map[uint64][]uint64{allTerms: {x.first}}, 1
+	for t, rows := range x.filling {
+		key := t.key(keys)
+		if collided, ok := byKey[key]; ok {
+			rows = slices.Concat(rows, collided)
+			slices.Sort(rows)
+			rows = slices.Compact(rows)
+		}
+		byKey[key], count = rows, count+len(rows)
 	}
+	ps := make([]posting, 0, count)
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		for _, row := range byKey[key] {
+			ps = append(ps, posting{key, row})
+		}
+	}
+	return ps
 }
 
 // openIndex is the index of a store that holds size rows: it reads those that no run holds.
 func openIndex(b *blocks, rows uint64, block int, size uint64) (*index, error) {
-	x := &index{rows: rows, block: block, first: size - size%rows}
+	x := &index{rows: rows, block: block, first: size - size%rows, filling: map[term][]uint64{}}
 	for i := x.first; i < size; i++ {
 		row, err := b.decoded(i)
 		if err != nil {
 			return nil, err
 		}
-		x.note(b.r.codec.keys, &row)
+		x.note(&row)
 	}
 	return x, nil
 }
@@ -71,18 +87,14 @@ func openIndex(b *blocks, rows uint64, block int, size uint64) (*index, error) {
 type keyRows struct {
 	runs
 	key         uint64
+	inEveryRun  bool
 	rows, first uint64
 	filling     []uint64
 }
 
-// rowsOf a key. The caller closes them.
-func (x *index) rowsOf(key uint64, r reader) (*keyRows, error) {
-	k := &keyRows{key: key, rows: x.rows, first: x.first}
-	for _, p := range x.filling {
-		if p.key == key {
-			k.filling = append(k.filling, p.row)
-		}
-	}
+// rowsOf a term. The caller closes them.
+func (x *index) rowsOf(t term, r reader) (*keyRows, error) {
+	k := &keyRows{key: t.key(r.codec.keys), inEveryRun: t.inEveryRun(), rows: x.rows, first: x.first, filling: x.filling[t]}
 	var err error
 	k.runs, err = readRuns(r)
 	return k, err
@@ -91,7 +103,7 @@ func (x *index) rowsOf(key uint64, r reader) (*keyRows, error) {
 // find calls fn with the rows from one to before another, ascending, until it returns false.
 func (k *keyRows) find(ctx context.Context, from, to uint64, fn func(uint64) (bool, error)) error {
 	for run := from - from%k.rows; run < min(to, k.first); run += k.rows {
-		if more, err := k.runs.find(ctx, run, k.key, from, to, fn); err != nil || !more {
+		if more, err := k.findInRun(ctx, run, from, to, fn); err != nil || !more {
 			return err
 		}
 	}
@@ -104,4 +116,12 @@ func (k *keyRows) find(ctx context.Context, from, to uint64, fn func(uint64) (bo
 		}
 	}
 	return nil
+}
+
+// findInRun is find for one run. If the run lacks postings of the key's kind, each of its rows is a candidate.
+func (k *keyRows) findInRun(ctx context.Context, run, from, to uint64, fn func(uint64) (bool, error)) (more bool, err error) {
+	if k.inEveryRun || k.hasAllTerms(run) {
+		return k.runs.find(ctx, run, k.key, from, to, fn)
+	}
+	return eachRow(ctx, max(from, run), min(to, run+k.rows), fn)
 }

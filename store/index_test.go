@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,7 +34,7 @@ func newIndexed(t rapid.TB, rows uint64, block int) *indexed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &indexed{keys: keys, fs: vfs.NewCrashableMem(), x: &index{rows: rows, block: block}}
+	d := &indexed{keys: keys, fs: vfs.NewCrashableMem(), x: &index{rows: rows, block: block, filling: map[term][]uint64{}}}
 	d.open(t)
 	return d
 }
@@ -50,7 +51,7 @@ func (d *indexed) entry(t rapid.TB, rows []audit.Row) {
 	block := &storepb.RowBlock{}
 	for i := range rows {
 		rows[i].Index, rows[i].SVID = first+uint64(i), audit.SVIDX509
-		rows[i].Operation, rows[i].Outcome = audit.OpGet, audit.Granted
+		rows[i].Operation, rows[i].Outcome = cmp.Or(rows[i].Operation, audit.OpGet), cmp.Or(rows[i].Outcome, audit.Granted)
 		encoded, err := audit.AppendRow(nil, &rows[i])
 		if err != nil {
 			t.Fatal(err)
@@ -97,7 +98,7 @@ func (d *indexed) reopen(t rapid.TB) {
 }
 
 func (d *indexed) find(t rapid.TB, kind, text string, from, to uint64) (found []uint64) {
-	rows, err := d.x.rowsOf(postingKey(d.keys, kind, text), d.r)
+	rows, err := d.x.rowsOf(term{kind, text}, d.r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,15 +2,13 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/hexrdev/hexrd/fsm"
-	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-// posting is an entry of the audit index: the row has the caller or path whose hash is key. Hashes may collide, so a query checks each
+// posting is an entry of the audit index: the row has the term whose hash is key. Hashes may collide, so a query checks each
 // row that it reads.
 type posting struct{ key, row uint64 }
 
@@ -19,19 +17,6 @@ func (p posting) compare(q posting) int {
 		return cmp.Compare(p.key, q.key)
 	}
 	return cmp.Compare(p.row, q.row)
-}
-
-// What has postings: callers and paths.
-const (
-	domainPosting = "posting"
-	postedCaller  = "caller"
-	postedPath    = "path"
-)
-
-// postingKey is of a caller, or of a path.
-func postingKey(keys *seal.Keyring, kind, text string) uint64 {
-	key := keys.Opaque(domainPosting, kind, text)
-	return binary.BigEndian.Uint64(key[:])
 }
 
 // packPostings encodes ascending postings of a run that begins with the row first.

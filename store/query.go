@@ -14,7 +14,7 @@ const (
 	runLooks = 50
 )
 
-// QueryRows returns a page of audit rows. A query for a caller or a path uses the index where viewRows allows it, and any other scans.
+// QueryRows returns a page of audit rows. A query uses the index where queryTerm allows it, and otherwise scans.
 // ScanMax bounds the work of both.
 func (s *Store) QueryRows(ctx context.Context, q audit.Query) (audit.Page, error) {
 	r, done := s.rows()
@@ -64,11 +64,10 @@ func (s *Store) QueryRows(ctx context.Context, q audit.Query) (audit.Page, error
 type rowView struct {
 	*blocks
 	first, size uint64   // the rows from first to before size
-	posted      *keyRows // those of the query's caller or path; nil: all
+	posted      *keyRows // those of the query's term; nil: all
 }
 
-// viewRows finds the candidate rows of a query. If the query names a caller and a path, it uses the caller's index. With the path's
-// index, the end of the page and the response time would reveal other callers' accesses to that path.
+// viewRows finds the candidate rows of a query.
 func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
 	s.auditLog.mu.RLock()
 	defer s.auditLog.mu.RUnlock()
@@ -78,11 +77,8 @@ func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
 	}
 	st := s.State()
 	v := &rowView{blocks: b, first: st.RemovedRows, size: st.Size}
-	switch {
-	case q.Caller != "" && !q.NamesAgent():
-		v.posted, err = s.auditLog.index.rowsOf(postingKey(s.codec.keys, postedCaller, q.Caller), r)
-	case q.Path != "" && q.Tenant == "": // likewise, it would reveal other tenants' accesses
-		v.posted, err = s.auditLog.index.rowsOf(postingKey(s.codec.keys, postedPath, q.Path), r)
+	if t, ok := queryTerm(q); ok {
+		v.posted, err = s.auditLog.index.rowsOf(t, r)
 	}
 	if err != nil {
 		b.close()
@@ -135,15 +131,21 @@ func (v *rowView) candidates(ctx context.Context, from, to uint64, fn func(uint6
 	if v.posted != nil {
 		return v.posted.find(ctx, from, to, fn)
 	}
+	_, err := eachRow(ctx, from, to, fn)
+	return err
+}
+
+// eachRow calls fn with each index in [from, to). It stops and returns false as soon as fn does.
+func eachRow(ctx context.Context, from, to uint64, fn func(uint64) (bool, error)) (more bool, err error) {
 	for i := from; i < to; i++ {
 		if i%checkEvery == 0 && ctx.Err() != nil {
-			return ctx.Err()
+			return false, ctx.Err()
 		}
 		if more, err := fn(i); err != nil || !more {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return true, nil
 }
 
 // Rows returns up to limit encoded rows from an index on.

@@ -18,6 +18,10 @@ func blockKey(run uint64, p posting) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key, p.key), p.row)
 }
 
+// allTerms is the key of a posting that marks a run as having every kind of term. It sorts first, so the key of the run's first block
+// shows it. hexrd 0.5.0 and earlier ignore the mark, and write runs without it: after a rollback, those lie between marked ones.
+const allTerms = 0
+
 // runs reads blocks, as they are committed.
 type runs struct {
 	r  reader
@@ -50,6 +54,11 @@ func (rs runs) find(ctx context.Context, run, key, from, to uint64, fn func(uint
 		}
 	}
 	return true, cmp.Or(scanned(rs.it.Error()), ctx.Err())
+}
+
+// hasAllTerms reports whether a run has the mark. After a read error it reports false, which is safe: the run is then scanned.
+func (rs runs) hasAllTerms(run uint64) bool {
+	return rs.it.SeekGE(fullKey(tableRun, blockKey(run, posting{}))) && rs.begins() == posting{allTerms, run}
 }
 
 // seek goes to the first block that can hold a posting: the last one that begins at it or
