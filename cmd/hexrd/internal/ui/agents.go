@@ -30,13 +30,14 @@ type scopeIndex struct {
 	latest *timestamppb.Timestamp // of the puts so far
 }
 
-// update returns the scopes found so far. A failure only shortens the list, since the viewer can still type a name.
-func (x *scopeIndex) update(ctx context.Context, c *client.Client) []string {
+// update returns the scopes found so far, and whether there may be more. A failure only shortens the list, since the viewer can still type a name.
+func (x *scopeIndex) update(ctx context.Context, c *client.Client) (scopes []string, partial bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.found == nil {
 		x.found = map[string]bool{}
 	}
+	partial = true
 	for i := 0; i < indexPages && len(x.found) < maxScopes; i++ {
 		page, err := c.AuditPage(ctx, &hexrv1.QueryRequest{
 			Operation: audit.OpPut.String(), Outcome: audit.Granted.String(), Since: x.since, Cursor: x.cursor, PageSize: indexPageSize,
@@ -45,23 +46,24 @@ func (x *scopeIndex) update(ctx context.Context, c *client.Client) []string {
 			x.found[r.GetScope()], x.latest = true, r.GetTime()
 		}
 		if x.cursor = page.GetNextCursor(); err != nil || x.cursor == "" {
-			x.since = x.latest
+			x.since, partial = x.latest, err != nil
 			break
 		}
 	}
-	return slices.Collect(maps.Keys(x.found))
+	return slices.Collect(maps.Keys(x.found)), partial
 }
 
 // knownScopes returns the sorted scopes that secrets were stored in, and those of the agents that called recently. Outside a
-// dev cluster a provisioner gets none, because it cannot read the audit log.
-func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string) {
+// dev cluster a provisioner gets none, because it cannot read the audit log. partial reports that the search of the log is unfinished.
+func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string, partial bool) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout/2) // the page still has to list the secrets
 	defer cancel()
 	if s.cfg.Dev == nil && v.class() == "operator" {
-		scopes = s.scopes.update(ctx, v.client)
+		scopes, partial = s.scopes.update(ctx, v.client)
 	} else if s.cfg.Dev != nil {
 		if auditor, err := s.cfg.Dev.Client(ctx, devAuditor); err == nil {
-			scopes = slices.DeleteFunc(s.scopes.update(ctx, auditor), func(scope string) bool { return readers(scope) == probeAgent })
+			scopes, partial = s.scopes.update(ctx, auditor)
+			scopes = slices.DeleteFunc(scopes, func(scope string) bool { return readers(scope) == probeAgent })
 			_ = auditor.Close()
 		}
 	}
@@ -75,7 +77,7 @@ func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string) {
 		}
 	}
 	slices.Sort(scopes)
-	return slices.Compact(scopes)
+	return slices.Compact(scopes), partial
 }
 
 // offered returns one ID for each agent or tenant among sorted scopes. An empty tenant selects all.

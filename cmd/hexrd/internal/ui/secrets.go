@@ -29,6 +29,7 @@ type secretsView struct {
 	MayWrite      bool
 	MayBind       bool        // to brokers
 	Agents        []hexrv1.ID // that the viewer can pick
+	MoreAgents    bool        // may be in the part of the audit log that was not searched yet
 	Groups        []scopeView
 	More          bool // secrets than the groups show
 	OnlyKnown     bool // the cluster can't list all scopes yet
@@ -68,7 +69,7 @@ func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 			view.Groups = append(view.Groups, v.list(ctx, scope))
 		}
 	case "operator", "provisioner":
-		known := s.knownScopes(ctx, current)
+		known, partial := s.knownScopes(ctx, current)
 		if view.Tenant != "" {
 			v.listGroups(ctx, &view, known)
 			known = append(known, v.scope(view.Tenant, ""))
@@ -79,7 +80,7 @@ func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		slices.Sort(known)
-		view.Agents = offered(known, view.Tenant)
+		view.Agents, view.MoreAgents = offered(known, view.Tenant), partial
 	}
 	s.render(w, http.StatusOK, "secrets", "page", view)
 }
