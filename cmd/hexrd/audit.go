@@ -28,7 +28,11 @@ func newAuditCommand() *cobra.Command {
 	return cmd
 }
 
-const timeUsage = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
+const (
+	timeUsage  = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
+	sinceUsage = "only rows at or after this time: " + timeUsage
+	untilUsage = "only rows before this time, written as for --since; a date means the start of that day"
+)
 
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
@@ -53,10 +57,9 @@ func newAuditQueryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "query", Short: "List audit rows", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var err1, err2 error
-			req.Since, err1 = parseTime(since)
-			req.Until, err2 = parseTime(until)
-			if err := errors.Join(err1, err2, checkQuery(req)); err != nil {
+			var err error
+			req.Since, req.Until, err = parseRange(cmd, since, until)
+			if err := errors.Join(err, checkQuery(req)); err != nil {
 				return exit.WrongUsage(err)
 			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
@@ -64,8 +67,8 @@ func newAuditQueryCommand() *cobra.Command {
 	}
 	archived.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&since, "since", "", timeUsage)
-	f.StringVar(&until, "until", "", timeUsage)
+	f.StringVar(&since, "since", "", sinceUsage)
+	f.StringVar(&until, "until", "", untilUsage)
 	f.StringVar(&req.Caller, "caller", "", subjectUsage)
 	f.StringVar(&req.Path, "path", "", "full path of a secret, such as api-keys/openai; a prefix matches only list calls for that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
@@ -90,12 +93,14 @@ func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int) erro
 }
 
 // parseTime takes a time without a zone for local time, as tables show it. A day stands for its beginning.
-func parseTime(s string) (*timestamppb.Timestamp, error) {
+func parseTime(s string) (*timestamppb.Timestamp, error) { return parseTimeAt(s, time.Now()) }
+
+func parseTimeAt(s string, now time.Time) (*timestamppb.Timestamp, error) {
 	if s == "" {
 		return nil, nil
 	}
 	if d, err := hexrv1.ParseDuration(s); err == nil {
-		return timestamppb.New(time.Now().Add(-d)), nil
+		return timestamppb.New(now.Add(-d)), nil
 	}
 	for _, layout := range []string{time.DateOnly, time.DateTime, time.RFC3339Nano} {
 		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
@@ -103,6 +108,17 @@ func parseTime(s string) (*timestamppb.Timestamp, error) {
 		}
 	}
 	return nil, fmt.Errorf("time %q: use %s", s, timeUsage)
+}
+
+// parseRange parses --since and --until, and warns if no time lies between them.
+func parseRange(cmd *cobra.Command, since, until string) (from, to *timestamppb.Timestamp, err error) {
+	now := time.Now()
+	from, err1 := parseTimeAt(since, now)
+	to, err2 := parseTimeAt(until, now)
+	if from != nil && to != nil && from.AsTime().Equal(to.AsTime()) {
+		cmd.PrintErrf("warning: the time range is empty: it starts at %s and ends before that time; for a whole day, give --until the next day\n", when(from))
+	}
+	return from, to, errors.Join(err1, err2)
 }
 
 func newAuditTailCommand() *cobra.Command {

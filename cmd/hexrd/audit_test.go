@@ -66,6 +66,40 @@ func TestSummaryFollowsChanges(t *testing.T) {
 	}
 }
 
+// TestTimeRanges: an empty range gets a warning, and a summary of only its window claims nothing about earlier rows.
+func TestTimeRanges(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	socket := c.Socket("/agent/acme/bot/main", time.Hour)
+	run := func(command string) (stdout, stderr string) {
+		t.Helper()
+		var out, warnings strings.Builder
+		if code := execute(t.Context(), append(strings.Fields(command), "--addr", c.Addr(), "--socket", socket), strings.NewReader("v"), &out, &warnings); code != 0 {
+			t.Fatalf("hexrd %s: %s", command, &warnings)
+		}
+		return out.String(), warnings.String()
+	}
+	for flags, empty := range map[string]bool{
+		"--since 2027-01-01 --until 2027-01-01": true, "--since 24h --until 1d": true, "--since 2027-01-01 --until 2027-01-02": false, "": false,
+	} {
+		for _, command := range []string{"audit query ", "audit summary "} {
+			if _, stderr := run(command + flags); strings.Contains(stderr, "range is empty") != empty {
+				t.Errorf("hexrd %s says %q", command+flags, stderr)
+			}
+		}
+	}
+	run("put key")
+	run("get key")
+	window := "audit summary --window-only --since " + time.Now().Format(time.RFC3339Nano)
+	run("get key")
+	if out, _ := run(window); !strings.Contains(out, "acme/bot") || strings.Contains(out, "NEW") || strings.Contains(out, "not used") {
+		t.Errorf("the window's table is\n%s", out)
+	}
+	if out, _ := run(window + " -o json"); !strings.Contains(out, `"uses":1,`) || strings.Contains(out, `"new"`) || strings.Contains(out, `"unused"`) {
+		t.Errorf("the window's JSON is %s", out)
+	}
+}
+
 // TestTail: each row is a line, as soon as it is there.
 func TestTail(t *testing.T) {
 	t.Parallel()

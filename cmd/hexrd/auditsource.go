@@ -96,6 +96,9 @@ func archiveDomain(ctx context.Context, a *archive.Archive) trustDomain {
 // query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
 // It tells the user what that source may lack, so that nobody takes an empty table for proof.
 func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
+	searched := &queryProgress{Line: progressLine(cmd)}
+	defer searched.Clear()
+	cmd.SetOut(clearingWriter{searched.Line, cmd.OutOrStdout()})
 	if a.place != "" {
 		return a.read(cmd, func(ctx context.Context, whole, from *archive.Archive) error {
 			last, err := from.LastRow(ctx)
@@ -114,7 +117,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 				}
 			}
 			cmd.PrintErrf("%s ends with row %d, recorded at %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
-			return show(from.Query(ctx, req))
+			return show(searched.archived(from.Query(ctx, req), last.Index+1))
 		})
 	}
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
@@ -128,13 +131,13 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 		if status.GetEpoch() != "" {
 			cmd.PrintErrln("this cluster was recovered or restored (see its cluster.recover row): any rows lost then exist only in an earlier archive, if you kept one")
 		}
-		return show(clusterRows(ctx, cmd, c, req))
+		return show(clusterRows(ctx, cmd, c, req, searched))
 	})
 }
 
 // clusterRows returns the matching rows from the cluster. It tells the user if the nodes have removed older rows that
 // the query covers.
-func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req *hexrv1.QueryRequest) iter.Seq2[*hexrv1.AuditRow, error] {
+func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req *hexrv1.QueryRequest, searched *queryProgress) iter.Seq2[*hexrv1.AuditRow, error] {
 	return func(yield func(*hexrv1.AuditRow, error) bool) {
 		for {
 			page, err := c.AuditPage(ctx, req)
@@ -143,6 +146,7 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 				return
 			}
 			if n := page.GetRemoved(); n > 0 {
+				searched.Clear()
 				cmd.PrintErrf("the nodes removed the rows before %d: add --archive PLACE to search them\n", n)
 			}
 			for _, r := range page.GetRows() {
@@ -153,6 +157,7 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 			if req.Cursor = page.GetNextCursor(); req.Cursor == "" {
 				return
 			}
+			searched.page(page.GetRows())
 		}
 	}
 }
