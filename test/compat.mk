@@ -25,8 +25,8 @@ OLDEST_AND_NEWEST := $(firstword $(RELEASED)) $(lastword $(RELEASED))
 test-compat-short: $(OLDEST_AND_NEWEST:%=test-compat-%) test-convert ## Run test-compat, but only open the data of the releases between the oldest and the newest
 	$(MAKE) $(addprefix test-compat-,$(filter-out $(OLDEST_AND_NEWEST),$(RELEASED))) COMPAT_TESTS='TestDataDirectory|TestBackup|TestAuditArchive'
 
-$(RELEASED:%=test-compat-%): test-compat-%: $(RELEASES)/%/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed
-	HEXRD_OASDIFF=$(OASDIFF) HEXRD_PYTHON=$(GRIFFE)/bin/python \
+$(RELEASED:%=test-compat-%): test-compat-%: $(RELEASES)/%/hexrd $(RELEASES)/$(FIRST)/hexrd compile $(OASDIFF) $(GRIFFE)/installed
+	HEXRD_OASDIFF=$(OASDIFF) HEXRD_PYTHON=$(GRIFFE)/bin/python HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) \
 	HEXRD_RELEASED=$< HEXRD_RELEASED_TREE=$(RELEASES)/$*/tree HEXRD_RELEASED_LEVEL=$(LEVEL_$*) \
 	$(COMPAT_TEST) ./test/compat -run '$(COMPAT_TESTS)'
 
