@@ -74,8 +74,12 @@ bench-streams: bench-tables ## Measure the memory of 200 brokered streams with l
 	$(TOOLS)/bench-tables streams --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-streams.json
 
 .PHONY: bench-growth
-bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
+bench-growth: bench-tables bench-disk bench-audit ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json
+
+.PHONY: bench-audit
+bench-audit: bench-tables ## Measure audit queries and summaries at 300,000 and 3 million rows, into docs/performance.md
+	$(TOOLS)/bench-tables audit --rounds 21 --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-audit.json
 
 .PHONY: bench-catchup
 bench-catchup: bench-tables ## Measure a follower's return after 100,000 missed entries, into docs/performance.md
