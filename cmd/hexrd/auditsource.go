@@ -112,9 +112,11 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 			if from != whole {
 				what = "the witnessed part of the archive"
 				// A search by time relies on the order of the rows, and a forger could hide rows by breaking it.
-				if err := new(auditreview.Verification).VerifyArchive(ctx, from, a.key); err != nil {
+				v := auditreview.Verification{Progress: verifiedRows(searched.Line)}
+				if err := v.VerifyArchive(ctx, from, a.key); err != nil {
 					return err
 				}
+				searched.Clear()
 			}
 			cmd.PrintErrf("%s ends with row %d, recorded at %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
 			return show(searched.archived(from.Query(ctx, req), last.Index+1))

@@ -38,6 +38,7 @@ func TestAgentsAreOffered(t *testing.T) {
 
 // TestQuietTenantIsOffered on the first load, after more rows than a load could scan. A search that fails is not shown as complete.
 func TestQuietTenantIsOffered(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	const operator, notice = "/hexr/operator/cy", "may be incomplete"
 	c := testcluster.Start(t, 1)
