@@ -104,6 +104,11 @@ func tail(ctx context.Context, n grpc.ClientConnInterface, req *hexrv1.TailReque
 // roots that the nodes claim, then every encoded row. If a node ends the stream within Config.Timeout, it begins anew at
 // another one, with a header. Each try sends req as it is then, so the callbacks may advance it.
 func (c *Client) AuditVerify(ctx context.Context, req *hexrv1.VerifyRequest, header func(*hexrv1.VerifyHeader) error, row func([]byte) error) error {
+	if !c.cfg.OnlyAddrs && c.MemberAddrs() == nil { // later, the stream may leave nothing of the caller's rate limit for this
+		if err := c.refreshMembers(ctx); errors.Is(err, ErrUnavailable) {
+			return err
+		}
+	}
 	_, err := call(ctx, c, func(_ context.Context, n grpc.ClientConnInterface) (struct{}, error) {
 		return struct{}{}, verify(ctx, n, req, header, row) // with the caller's ctx: AttemptTimeout is too short for it
 	})

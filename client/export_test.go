@@ -19,7 +19,7 @@ func Known(c *Client) (addrs []string) {
 }
 
 // AskMembers has the client ask where the members are, as it does by itself each minute.
-func AskMembers(ctx context.Context, c *Client) { c.refreshMembers(ctx) }
+func AskMembers(ctx context.Context, c *Client) { _ = c.refreshMembers(ctx) }
 
 // WithResolver has the client look host names up there.
 func WithResolver(c Config, r *net.Resolver) Config {

@@ -222,7 +222,7 @@ func (c *Client) followMembers(ctx context.Context) {
 			return
 		}
 		if !c.pacer.overloaded() { // the list can wait, and asking may cost a handshake
-			c.refreshMembers(ctx)
+			_ = c.refreshMembers(ctx)
 		}
 		select {
 		case <-c.members.ask: // for nodes that failed while it asked
@@ -234,7 +234,7 @@ func (c *Client) followMembers(ctx context.Context) {
 
 // refreshMembers asks a node where the members are. A node with an empty disk knows none, and a name for all nodes keeps leading
 // to it. So until a node has named members, a client with only that address takes each of its DNS records for one.
-func (c *Client) refreshMembers(ctx context.Context) {
+func (c *Client) refreshMembers(ctx context.Context) error {
 	who, err := c.WhoAmI(ctx)
 	addrs := who.GetNodes()
 	if len(addrs) > 0 {
@@ -245,4 +245,5 @@ func (c *Client) refreshMembers(ctx context.Context) {
 	if len(addrs) > 0 {
 		_ = c.members.learn(shuffled(addrs), c.openNode) // an address that is none is left out
 	}
+	return err
 }

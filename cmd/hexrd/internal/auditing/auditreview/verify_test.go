@@ -88,3 +88,15 @@ func TestVerificationGivesUpWithoutANode(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// TestVerificationKnowsTheMembers: with one address, it needs them to resume, and the stream may use up the caller's rate.
+func TestVerificationKnowsTheMembers(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	auditor := testcluster.Dial(t, client.Config{Addrs: c.Addresses(), Socket: c.Socket(auditorPath, time.Hour)})
+	var known []string
+	v := Verification{Progress: func(_, _ uint64) { known = auditor.MemberAddrs() }}
+	if err := v.VerifyCluster(t.Context(), auditor); err != nil || len(known) == 0 {
+		t.Errorf("the members at the first row are %q: %v", known, err)
+	}
+}
