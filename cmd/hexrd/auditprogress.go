@@ -2,7 +2,9 @@ package main
 
 import (
 	"io"
+	"io/fs"
 	"iter"
+	"os"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/progress"
@@ -38,13 +40,25 @@ func (p *queryProgress) archived(rows iter.Seq2[*hexrv1.AuditRow, error], size u
 	}
 }
 
-// clearingWriter erases a progress line before it writes, since both may go to the same terminal.
+// clearingWriter erases the progress line before it writes, since both may go to the same terminal.
 type clearingWriter struct {
-	line *progress.Line
-	w    io.Writer
+	progress *queryProgress
+	w        io.Writer
 }
 
 func (c clearingWriter) Write(p []byte) (int, error) {
-	c.line.Clear()
+	c.progress.Clear()
+	if c.progress.Line != nil && isPipe(c.w) { // its reader may now print to the terminal at any time
+		c.progress.Line = nil
+	}
 	return c.w.Write(p)
+}
+
+func isPipe(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0
 }

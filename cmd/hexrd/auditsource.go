@@ -98,7 +98,7 @@ func archiveDomain(ctx context.Context, a *archive.Archive) trustDomain {
 func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
 	searched := &queryProgress{Line: progressLine(cmd)}
 	defer searched.Clear()
-	cmd.SetOut(clearingWriter{searched.Line, cmd.OutOrStdout()})
+	cmd.SetOut(clearingWriter{searched, cmd.OutOrStdout()})
 	if a.place != "" {
 		return a.read(cmd, func(ctx context.Context, whole, from *archive.Archive) error {
 			last, err := from.LastRow(ctx)

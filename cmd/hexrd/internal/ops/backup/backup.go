@@ -39,7 +39,7 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	case errors.Is(err, fs.ErrExist) && name != "":
 		return Stored{}, nameTaken(name)
 	case errors.Is(err, fs.ErrExist):
-		return Stored{}, fmt.Errorf("%s exists because another backup was created in the same second: try again", s.Name)
+		return Stored{}, fmt.Errorf("%s already exists, from a retried upload or another backup in the same second: try again", s.Name)
 	case err != nil:
 		return Stored{}, fmt.Errorf("store the backup: %w", err)
 	}
