@@ -1,8 +1,9 @@
 COMMIT = $$(git rev-parse --short HEAD)$$(git diff --quiet HEAD -- '*.go' go.mod || echo +)
 OUT ?= $(TOOLS)/bench.json
 LARGE := $(if $(FULL),--secrets 1000000 --rows 10000000)
-# Adds 2 ms to every sync of a command and its children, as a network disk would.
-SLOW_SYNCS := strace --seccomp-bpf -fqq -o /dev/null -e signal=none -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=2000
+# Adds 2 ms to every sync of a command and its children, as a network disk would. strace stops a new thread at every system call
+# until it makes a traced one, so it also traces sigaltstack, with which each of Go's threads begins.
+SLOW_SYNCS := strace --seccomp-bpf -fqq -o /dev/null -e signal=none -e trace=fsync,fdatasync,sigaltstack -e inject=fsync,fdatasync:delay_exit=2000
 
 .PHONY: bench-tables
 bench-tables: build
