@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,7 @@ func newCatchUpCommand() *cobra.Command {
 		auditRows, missed int
 	)
 	cmd := &cobra.Command{
-		Use: "catchup", Short: "Measure a follower's return, with a small store and one that is ten times as large", Args: cobra.NoArgs,
+		Use: "catchup", Short: "Measure a follower's return, with a small store and one that is at least ten times as large", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			rows, err := measureCatchUp(cmd.Context(), o, auditRows, missed)
 			if err != nil {
@@ -56,7 +57,7 @@ func measureCatchUp(ctx context.Context, o options, auditRows, missed int) (rows
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, a.close()) }()
-		if err := a.begin(ctx, auditRows); err != nil {
+		if err := a.begin(ctx, auditRows, a == &large); err != nil {
 			return nil, err
 		}
 		auditRows = 10 * int(a.left[mRows])
@@ -78,7 +79,7 @@ func measureCatchUp(ctx context.Context, o options, auditRows, missed int) (rows
 }
 
 // begin fills the store, and stops a follower cleanly, so that it will replay only what it missed.
-func (a *absence) begin(ctx context.Context, auditRows int) error {
+func (a *absence) begin(ctx context.Context, auditRows int, newSegment bool) error {
 	a.agents = a.agents[:catchUpAgents]
 	if err := a.fill(ctx, 0, emptySecrets, auditRows); err != nil {
 		return err
@@ -88,6 +89,11 @@ func (a *absence) begin(ctx context.Context, auditRows int) error {
 		return err
 	}
 	a.leader, a.follower = a.nodes[leader], a.nodes[(leader+1)%len(a.nodes)]
+	if newSegment {
+		if err := a.fillSegment(ctx); err != nil {
+			return err
+		}
+	}
 	if a.left, err = a.leader.Metrics(ctx); err != nil {
 		return err
 	}
@@ -95,6 +101,23 @@ func (a *absence) begin(ctx context.Context, auditRows int) error {
 		return err
 	}
 	return a.signal(ctx, a.follower.ID, "TERM")
+}
+
+// fillSegment adds audit rows until the leader's log begins a new segment. Stores of this size keep only their last segment for an
+// absent member, so the missed entries must fit into it. The small store's first segment still has that room.
+func (a *absence) fillSegment(ctx context.Context) error {
+	segments := filepath.Join(a.devDir(), "nodes", a.leader.ID, "data", "raft", "wal", "*.wal")
+	before, err := filepath.Glob(segments)
+	for now := before; err == nil && slices.Max(now) == slices.Max(before); now, err = filepath.Glob(segments) {
+		metrics, err := a.leader.Metrics(ctx)
+		if err != nil {
+			return err
+		}
+		if err := a.fill(ctx, emptySecrets, emptySecrets, int(metrics[mRows])+1000); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // miss makes log entries of about one get each.
