@@ -45,10 +45,10 @@ func TestSharedFolder(t *testing.T) {
 		t.Errorf("the newest one that is not from the future is of %s: %v", at, err)
 	}
 	newest := strings.Join([]string{recovered.nameAt(hour(1)), b.nameAt(hour(3)), a.nameAt(hour(5))}, "\n")
-	if _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), "\n"+newest) {
+	if _, _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), "\n"+newest) {
 		t.Errorf("it does not name the newest one of each owner: %v", err)
 	}
-	if _, err := Read(ctx, f, "absent"); err == nil || !strings.Contains(err.Error(), "there is no backup absent") {
+	if _, _, err := Read(ctx, f, "absent"); err == nil || !strings.Contains(err.Error(), "there is no backup absent") {
 		t.Errorf("a backup that is not there: %v", err)
 	}
 }
