@@ -12,9 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 const (
@@ -117,11 +115,10 @@ func (r investigation) grow(ctx context.Context, size int) (int, error) {
 	if err := r.fill(ctx, emptySecrets, emptySecrets, size); err != nil {
 		return 0, err
 	}
-	limits := ratelimit.WithDefaults(&fsmpb.Settings{})
-	if err := r.set(ctx, map[string]string{
-		"rate_per_second": fmt.Sprint(limits.GetRatePerSecond()), "rate_burst": fmt.Sprint(limits.GetRateBurst()), "in_flight_max": fmt.Sprint(limits.GetInFlightMax()),
-	}); err != nil {
-		return 0, err
+	for _, limit := range []string{"rate_per_second", "rate_burst", "in_flight_max"} {
+		if err := r.set(ctx, map[string]string{limit: r.defaults[limit]}); err != nil {
+			return 0, err
+		}
 	}
 	metrics, err := r.nodes[0].Metrics(ctx)
 	r.say("the audit log has %.0f rows", metrics[mRows])

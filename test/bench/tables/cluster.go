@@ -24,6 +24,8 @@ type cluster struct {
 	dir    string
 	nodes  []bench.Node
 	agents []client.Config
+
+	defaults map[string]string // the settings before the first change
 }
 
 func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (_ *cluster, err error) {
@@ -90,6 +92,11 @@ func (c *cluster) set(ctx context.Context, settings map[string]string) error {
 		return err
 	}
 	defer func() { _ = op.Close() }()
+	if c.defaults == nil {
+		if c.defaults, err = op.Settings(ctx); err != nil {
+			return err
+		}
+	}
 	for name, value := range settings {
 		if _, err := op.SetSetting(ctx, name, value); err != nil {
 			return fmt.Errorf("set %s: %w", name, err)
