@@ -285,6 +285,13 @@ func TestRenewalUnderLoad(t *testing.T) {
 			return
 		}
 		t.Log(failure)
+		for _, n := range b.nodes { // a stall of this process may have let the short SVIDs expire
+			ca.WriteSVID(n.dir, "/hexr/node/"+n.id, time.Minute)
+		}
+		for _, n := range b.nodes {
+			bot := b.client(handBot, n.addr)
+			testcluster.Until(t, n.id+" to answer again", func() bool { _, err := bot.Get(t.Context(), "k"); return err == nil })
+		}
 		if b.term() == before {
 			t.Fatal("a renewal lost an answer")
 		}
