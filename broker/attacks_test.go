@@ -18,6 +18,7 @@ var attacks = map[string]func(*testing.T, *stage){
 	"answers":      attackAnswers,
 	"guesses":      attackGuesses,
 	"hang-up":      attackHangUp,
+	"grpc":         attackGRPC,
 	"own-key":      attackOwnKey,
 	"paths":        attackPaths,
 	"framing":      attackFraming,

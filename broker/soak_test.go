@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -87,7 +88,7 @@ func routesTo(t *testing.T, protocol string, h http.Handler) (direct, byBase, by
 		soakRoute{"proxy", "https://api.openai.com", proxied}
 }
 
-// TestSoak: no request fails whose body the service reads, whatever came before it, and none arrives twice.
+// TestSoak: every request gets the service's answer, whatever came before it, and none arrives twice.
 // `make test-soak` runs it in full.
 func TestSoak(t *testing.T) {
 	testpace.Costly(t)
@@ -102,20 +103,17 @@ func TestSoak(t *testing.T) {
 		for r, route := range routes {
 			var running sync.WaitGroup
 			for c := range callers {
-				running.Go(func() {
-					lost := route.soak(t, uint64(100*p+10*r+c), each)
-					t.Logf("seed %d, %s, %s: %d requests; early answers lost, by status: %v", *soakSeed, protocol, route.name, each, lost)
-				})
+				running.Go(func() { route.soak(t, uint64(100*p+10*r+c), each) })
 			}
 			running.Wait()
 		}
 	}
 }
 
-// soak sends n requests in a row. It counts what came instead of an early answer, which is lost if the service hangs up.
-func (route soakRoute) soak(t *testing.T, caller uint64, n int) map[int]int {
-	lost := map[int]int{}
+// soak sends n requests in a row.
+func (route soakRoute) soak(t *testing.T, caller uint64, n int) {
 	transport := route.transport.Clone()
+	transport.DialContext = keepingEarlyAnswers((&net.Dialer{}).DialContext) // or this client would lose some itself
 	defer transport.CloseIdleConnections()
 	random := rand.New(rand.NewPCG(*soakSeed, caller))
 	// net/http discards up to 256 KiB of an unread body, and a front holds up to 1 MiB.
@@ -135,16 +133,14 @@ func (route soakRoute) soak(t *testing.T, caller uint64, n int) map[int]int {
 			transport.CloseIdleConnections()
 		}
 		got := sendOnce(transport, r)
-		switch {
-		case when != answersEarly:
-			if got.err != nil || got.body != strconv.Itoa(size) {
-				t.Errorf("%s, %s with %d bytes: %d %s %v", route.name, r.URL, size, got.status, got.body, got.err)
-			}
-		case got.status != http.StatusTooManyRequests:
-			lost[got.status]++
+		answered := got.err == nil && got.body == strconv.Itoa(size)
+		if when == answersEarly {
+			answered = got.status == http.StatusTooManyRequests
+		}
+		if !answered {
+			t.Errorf("seed %d, %s, %s with %d bytes: %d %s %v", *soakSeed, route.name, r.URL, size, got.status, got.body, got.err)
 		}
 	}
-	return lost
 }
 
 func sendOnce(transport http.RoundTripper, r *http.Request) reply {

@@ -102,7 +102,7 @@ func (f *Front) observeTunnel(ctx context.Context, w http.ResponseWriter, to str
 		return nil
 	}
 	if !t.hosts[to] && len(hello.SupportedProtos) > 0 && !slices.Contains(hello.SupportedProtos, "http/1.1") {
-		if other, err := t.direct.DialContext(ctx, "tcp", to); err == nil {
+		if other, err := t.dial(ctx, "tcp", to); err == nil {
 			duplex.Join(ctx, conn, other)
 		}
 		return errNotHTTP

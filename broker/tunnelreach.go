@@ -34,7 +34,7 @@ func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func
 	if t.reach, t.refused = reach, refused; refused == nil {
 		t.refused = func(string) {}
 	}
-	t.direct.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
+	t.dial = func(ctx context.Context, network, to string) (net.Conn, error) {
 		if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
 			return upstream.anywhere().dial(ctx, network, to)
 		}

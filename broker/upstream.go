@@ -43,7 +43,7 @@ type Upstream struct {
 // next request on that connection. An agent could use that to wrap a request of its own around the next key.
 func (u Upstream) transport() *http.Transport {
 	return &http.Transport{
-		DialContext:         u.dial,
+		DialContext:         keepingEarlyAnswers(u.dial),
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: u.CAs},
 		TLSHandshakeTimeout: dialTimeout,
 		DisableKeepAlives:   true,

@@ -44,8 +44,10 @@ func newProject(t *testing.T) *project {
 		}
 	}
 	lines := []string{"DATABASE_URL=postgres://shop:secret@db.example/shop"}
-	for _, variable := range keyVariables {
-		lines = append(lines, variable+"="+keyOf(variable))
+	for host, variable := range keyVariables {
+		if host != bedrock { // it has no preset
+			lines = append(lines, variable+"="+keyOf(variable))
+		}
 	}
 	slices.Sort(lines)
 	write(t, p.dir+"/.env", strings.Join(slices.Compact(lines), "\n"))

@@ -28,6 +28,7 @@ var keyVariables = map[string]string{
 	"api.github.com": "GITHUB_PERSONAL_ACCESS_TOKEN", "github.com": "GITHUB_PERSONAL_ACCESS_TOKEN", "gitlab.com": "GITLAB_TOKEN",
 	"api.stripe.com": "STRIPE_SECRET_KEY", "files.stripe.com": "STRIPE_SECRET_KEY",
 	"huggingface.co": "HF_TOKEN", "api.tavily.com": "TAVILY_API_KEY", "openrouter.ai": "OPENROUTER_API_KEY",
+	"api.x.ai": "XAI_API_KEY", bedrock: "AWS_BEARER_TOKEN_BEDROCK",
 }
 
 func keyOf(variable string) string { return "real-key-" + variable }
@@ -107,6 +108,7 @@ func sentKey(r *http.Request) string {
 
 func (s *services) routes(t *testing.T) *http.ServeMux {
 	mux := http.NewServeMux()
+	routeHTTP2(mux)
 	for pattern, body := range answers {
 		mux.Handle(pattern, answer(body, http.Header{"Content-Type": {"application/json"}}))
 	}

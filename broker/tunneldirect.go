@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/http/httputil"
+	"strings"
+	"sync"
+
+	"github.com/hexrdev/hexrd/internal/duplex"
+)
+
+// directTransports carry the decrypted requests that need no broker.
+type directTransports struct {
+	create       sync.Once
+	http1, http2 *http.Transport
+}
+
+// Via makes the tunnels of NewTunnels send requests without a placeholder as u says, but to any address. Call it before the front serves.
+func (t *Tunnels) Via(u Upstream) { t.upstream, t.dial = u, u.anywhere().dial }
+
+// transport returns the direct transport for the protocol in which the program sent r.
+func (t *Tunnels) transport(r *http.Request) *http.Transport {
+	t.direct.create.Do(func() {
+		roots := t.upstream.CAs
+		if t.CAs != nil {
+			roots = t.CAs()
+		}
+		t.direct.http1 = &http.Transport{
+			DialContext: keepingEarlyAnswers(t.dial), TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots},
+			TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
+		}
+		t.direct.http2 = t.direct.http1.Clone()
+		t.direct.http2.ForceAttemptHTTP2 = true
+	})
+	if r.ProtoMajor == 2 {
+		return t.direct.http2
+	}
+	return t.direct.http1
+}
+
+// sendDirect passes a decrypted request to its service, as the program sent it.
+func (f *Front) sendDirect(w http.ResponseWriter, r *http.Request, to string) {
+	t, host := f.cfg.Tunnels, strings.TrimSuffix(to, ":443")
+	relay(w, r, &httputil.ReverseProxy{
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
+			keepForwarded(p)
+		},
+		ModifyResponse: func(*http.Response) error {
+			t.noteUnaudited(r, to)
+			return nil
+		},
+		Transport:    f.reporting(t.transport(r), host),
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { t.fail(r.Context(), w, to, err) },
+	})
+}
+
+// pass connects the program to a host, and reads nothing.
+func (t *Tunnels) pass(ctx context.Context, w http.ResponseWriter, to string) {
+	other, err := t.dial(ctx, "tcp", to)
+	if err != nil {
+		t.fail(ctx, w, to, err)
+		return
+	}
+	if conn := accept(w, established); conn != nil {
+		duplex.Join(ctx, conn, other)
+	}
+	_ = other.Close()
+}

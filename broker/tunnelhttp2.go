@@ -1,0 +1,30 @@
+package broker
+
+import (
+	"crypto/tls"
+	"net/http"
+	"slices"
+)
+
+// withHTTP2 offers HTTP/2 to a client that offers no HTTP/1.1, as gRPC's do. All others get HTTP/1.1, which also carries WebSockets.
+func withHTTP2(config *tls.Config) *tls.Config {
+	h2 := config.Clone()
+	h2.NextProtos = []string{"h2"}
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if slices.Contains(hello.SupportedProtos, "h2") && !slices.Contains(hello.SupportedProtos, "http/1.1") {
+			return h2, nil
+		}
+		return nil, nil
+	}
+	return config
+}
+
+// protocols returns the protocol that the tunnel's handshake chose. To net/http, a tunnelConn is unencrypted.
+func (l *oneConn) protocols() *http.Protocols {
+	conn, isTLS := l.conn.(*tls.Conn)
+	isHTTP2 := isTLS && conn.ConnectionState().NegotiatedProtocol == "h2"
+	var chosen http.Protocols
+	chosen.SetUnencryptedHTTP2(isHTTP2)
+	chosen.SetHTTP1(!isHTTP2)
+	return &chosen
+}
