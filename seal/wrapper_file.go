@@ -65,16 +65,16 @@ func (f KeyFile) create() (tink.AEAD, error) {
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) { // of one that was killed here
 		return nil, err
 	}
-	file, err := os.OpenFile(made, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
+	err := durable.Create(made, strings.NewReader(wrapperPrefix+base64.StdEncoding.EncodeToString(key)+"\n"))
+	if errors.Is(err, fs.ErrExist) { // another process is writing it
 		return nil, fmt.Errorf("make wrapper key: %w", err)
 	}
-	_, err = fmt.Fprintf(file, "%s%s\n", wrapperPrefix, base64.StdEncoding.EncodeToString(key))
-	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+	if err == nil {
 		err = renameNew(made, path)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make wrapper key: %w", err), os.Remove(made))
+		_ = os.Remove(made) // it may not exist
+		return nil, fmt.Errorf("make wrapper key: %w", err)
 	}
 	if err := durable.SyncDir(filepath.Dir(path)); err != nil {
 		return nil, err

@@ -9,8 +9,7 @@ const (
 	Keep   Action = ""       // the command does not touch it
 	Report Action = "report" // it stays, and the command says so, because it may hold secrets
 	Delete Action = "delete"
-	Copy   Action = "copy"  // into the backup, or for the linked directory
-	Share  Action = "share" // the linked directory uses it too, whereas with Keep it starts without
+	Copy   Action = "copy" // into the backup
 	// Replace moves it aside. The restored cluster gets the backup's, or starts without.
 	Replace Action = "replace"
 )
@@ -22,7 +21,7 @@ type Kind struct {
 	Files  []string // the patterns of a directory's files. One that ends in a slash stands for a whole subdirectory
 	What   string   // for the message of Report
 
-	Fresh, Backup, Restore, Link, Forget Action
+	Fresh, Backup, Restore, Forget Action
 
 	// prefix starts the names of one project's subdirectories, if the kind has any.
 	prefix func(dir, agent string) string
@@ -30,20 +29,20 @@ type Kind struct {
 
 // The state of projects.
 var (
-	// Projects has an entry for each directory and agent, with all its choices, such as proxy_only. Link and Forget apply to that entry.
+	// Projects has an entry for each directory and agent, with all its choices, such as proxy_only. Forget applies to that entry.
 	Projects = Kind{
 		Name:  "projects.json",
-		Fresh: Delete, Backup: Copy, Restore: Replace, Link: Copy, Forget: Delete,
+		Fresh: Delete, Backup: Copy, Restore: Replace, Forget: Delete,
 	}
 	// Receipts recognize the values of hidden keys. A .superseded mark says that another file has replaced a placeholder's key.
 	Receipts = Kind{
 		Name: "imported", Files: []string{hash, hash + ".[0-9]*", hash + ".superseded"},
-		Fresh: Delete, Backup: Copy, Restore: Replace, Link: Share,
+		Fresh: Delete, Backup: Copy, Restore: Replace,
 	}
 	// Quarantine has a ledger for each agent whose secrets or source a sandboxed program could change.
 	Quarantine = Kind{
 		Name: "sandbox-quarantine", Files: []string{"*.json", "*.json.lock", "*.json.running"},
-		Fresh: Delete, Backup: Copy, Restore: Replace, Link: Share,
+		Fresh: Delete, Backup: Copy, Restore: Replace,
 	}
 	// Fronts hold readable secrets and the passwords of lasting fronts, which must not open another cluster.
 	Fronts = Kind{
@@ -60,7 +59,7 @@ var (
 	Originals = Kind{
 		Name: "hexrd-originals", Shared: true, Files: []string{"*/[0-9]*.*"}, prefix: byDirectory,
 		What:  "the copies that --rewrite saved",
-		Fresh: Report, Link: Share, Forget: Report,
+		Fresh: Report, Forget: Report,
 	}
 )
 

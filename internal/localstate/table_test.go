@@ -13,7 +13,7 @@ import (
 
 func TestTableKeepsItsPromises(t *testing.T) {
 	for _, k := range Table {
-		actions := []Action{k.Fresh, k.Backup, k.Restore, k.Link, k.Forget}
+		actions := []Action{k.Fresh, k.Backup, k.Restore, k.Forget}
 		removed := slices.Contains(actions, Delete) || slices.Contains(actions, Replace)
 		for fault, found := range map[string]bool{
 			"one cluster removes what all share":    k.Shared && removed,
@@ -35,11 +35,8 @@ func TestManualHasTheTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, k := range Table {
-		if k.Link == Keep && k.Forget == Keep { // no project's
-			continue
-		}
-		row := fmt.Sprintf("%s`"+`\|[^|]+\|%s\|%s\|%s\|%s\|%s\|\n`, k.Name, k.Fresh, k.Backup, k.Restore, k.Link, k.Forget)
+	for _, k := range []Kind{Projects, Receipts, Quarantine, Fronts, Sandboxes, Originals} {
+		row := fmt.Sprintf("%s`"+`\|[^|]+\|%s\|%s\|%s\|%s\|\n`, k.Name, k.Fresh, k.Backup, k.Restore, k.Forget)
 		if !regexp.MustCompile(row).MatchString(strings.ReplaceAll(string(page), " ", "")) {
 			t.Errorf("docs/leaving.md has no row like %s", row)
 		}
