@@ -68,7 +68,7 @@ func TestHTTP2(t *testing.T) {
 }
 
 func routeHTTP2(mux *http.ServeMux) {
-	mux.Handle("POST "+gemini+"/google.ai.generativelanguage.v1beta.GenerativeService/", grpcAnswer("hello", 1, 1, 1, 2))
+	mux.Handle("POST "+gemini+"/google.ai.generativelanguage.v1beta.GenerativeService/{method}", grpcAnswer("hello", 1, 1, 1, 2))
 	mux.Handle("POST api.x.ai/xai_api.Chat/GetCompletion", grpcAnswer("hello", 1))
 	mux.HandleFunc("POST "+bedrock+"/model/us.m-v1:0/converse-stream", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/vnd.amazon.eventstream")
