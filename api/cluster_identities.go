@@ -37,7 +37,7 @@ func howToAdmit(id string, st *fsm.State) string {
 	case len(id) > fsm.MaxID:
 		return "it is longer than " + strconv.Itoa(fsm.MaxID) + " bytes; register the workload with a shorter ID"
 	case own && segments[0] == "agent":
-		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
+		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/ROLE; register the workload with such an ID"
 	case st.Level < builtIn.Class.Level():
 		return fmt.Sprintf("the class %s needs feature level %d; ask an operator to run `hexrd upgrade finish`", builtIn.Class, builtIn.Class.Level())
 	case st.OIDCIssuerOf(id).GetKind() == oidcid.People:

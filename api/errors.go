@@ -3,9 +3,7 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
-	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -14,7 +12,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -58,7 +55,7 @@ var (
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "no such secret or version is visible to this identity: `hexrd list` shows the available paths, and `hexrd put PATH` stores a secret")
 	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is exceeded: destroy unused secrets, or ask an operator to raise it. "+
-		"Old versions, other processes' secrets and deleted secrets (`hexrd list --deleted`) count too")
+		"Old versions, other roles' secrets and deleted secrets (`hexrd list --deleted`) count too")
 	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the current version or state is not the expected one: read it again before you retry")
 )
 
@@ -135,20 +132,4 @@ func httpStatus(f *refusal.Error) int {
 		return 499 // the client closed the request; nobody reads it
 	}
 	return http.StatusInternalServerError
-}
-
-// wrongClass says who may do what this caller may not.
-func wrongClass(caller fsm.Class, may []fsm.Class) error {
-	var names []string
-	for _, c := range may {
-		names = append(names, nameClass(c))
-	}
-	return refusal.New(codes.PermissionDenied, "WRONG_CLASS", fmt.Sprintf("callers of class %s cannot use this method; it requires %s", nameClass(caller), strings.Join(names, " or ")))
-}
-
-func nameClass(c fsm.Class) string {
-	if c == fsm.ClassTenantAuditor {
-		return "tenant auditor"
-	}
-	return c.String()
 }

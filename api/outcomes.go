@@ -33,7 +33,7 @@ func (c *call) outcomeError(r *fsmpb.Result) error {
 
 var (
 	errReadDenied = errDenied.With("permission denied: this identity cannot access the secret. " +
-		"Check the scope, and whether the secret belongs to another of the agent's processes")
+		"Check the scope, and whether the secret belongs to another of the agent's roles")
 	errAuditDenied = errDenied.With("permission denied: agents can read only their own audit rows, and tenant auditors only their tenant's. " +
 		"Remove or change the caller filter")
 )
@@ -45,9 +45,9 @@ var denials = map[audit.Operation]*refusal.Error{
 	audit.OpVersions:   errReadDenied,
 	audit.OpIssueToken: errReadDenied,
 	audit.OpUse: errDenied.With("permission denied: the agent cannot use the secret through this broker. " +
-		"Check that both are in the same tenant, and whether the secret belongs to another of the agent's processes"),
+		"Check that both are in the same tenant, and whether the secret belongs to another of the agent's roles"),
 	audit.OpDestroy: errDenied.With("permission denied: this identity cannot destroy secrets in that scope. " +
-		"Check the scope; an agent-wide secret can be destroyed only by the agent's main process or a provisioner"),
+		"Check the scope; an agent-wide secret can be destroyed only by the agent's main role or a provisioner"),
 	audit.OpAuditQuery: errAuditDenied,
 	audit.OpAuditTail:  errAuditDenied,
 }
@@ -59,7 +59,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NOT_FOUND: errNotFound,
 	fsmpb.Outcome_OUTCOME_CONFLICT:  errConflict,
 	fsmpb.Outcome_OUTCOME_SHADOWED: refusal.New(codes.FailedPrecondition, "SHADOWED",
-		"this path is shadowed by a provisioned or process-scoped secret, which would be read instead. "+
+		"this path is shadowed by a provisioned secret or a role's own, which would be read instead. "+
 			"Use another path, or destroy that secret (deleting it is not enough)"),
 	fsmpb.Outcome_OUTCOME_EXPIRED: errExpired,
 	fsmpb.Outcome_OUTCOME_BLOCKED: errBlocked,
@@ -84,11 +84,11 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_ISSUER: refusal.New(codes.FailedPrecondition, "NO_ISSUER",
 		"the cluster cannot sign tokens yet: an operator must set the issuer URL (`hexrd settings set issuer`) and create a signing key (`hexrd keys rotate signing`)"),
 	fsmpb.Outcome_OUTCOME_LONG_SUBJECT: refusal.New(codes.FailedPrecondition, "SUBJECT_TOO_LONG",
-		"this SPIFFE ID exceeds the 255 bytes that cloud providers accept: use a shorter tenant, agent or process name"),
+		"this SPIFFE ID exceeds the 255 bytes that cloud providers accept: use a shorter tenant, agent or role name"),
 	fsmpb.Outcome_OUTCOME_INVALID: invalid("the cluster rejected the request as invalid: check the size limits, and specify a scope if the caller is not an agent"),
 }
 
-const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"
+const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/dev -- hexrd ... --agent TENANT/AGENT`"
 
 const rebind = "To store another kind of secret here, set a new binding with `hexrd put --broker`"
 

@@ -10,10 +10,10 @@ import (
 
 func TestDenialFitsTheCall(t *testing.T) {
 	for op, want := range map[audit.Operation]string{
-		audit.OpGet:        "cannot access the secret",
+		audit.OpGet:        "another of the agent's roles",
 		audit.OpIssueToken: "cannot access the secret",
 		audit.OpUse:        "through this broker",
-		audit.OpDestroy:    "main process",
+		audit.OpDestroy:    "main role",
 		audit.OpAuditQuery: "their own audit rows",
 		audit.OpAuditTail:  "their own audit rows",
 		audit.OpPut:        "check the scope and its tenant",

@@ -15,7 +15,7 @@ var (
 	// ErrPath: not a secret's path.
 	ErrPath = errors.New("not a valid path: 1 to 512 bytes of letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
 	// ErrScope: not a scope, or none where one must be named.
-	ErrScope = errors.New("say whose secrets, such as spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/*, or name a process of your agent; commands for provisioners and operators take --agent TENANT/AGENT or --tenant TENANT")
+	ErrScope = errors.New("say whose secrets, such as spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/*, or name a role of your agent; commands for provisioners and operators take --agent TENANT/AGENT or --tenant TENANT")
 	// ErrPosition: see Position.
 	ErrPosition = errors.New("not a cursor: use one that a watch gave")
 	// ErrInvalidAccess: an access that must not reach the log.
