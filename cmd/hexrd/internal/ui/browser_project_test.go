@@ -139,6 +139,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	p.hexrd("list", "", "hidden from the program")
 	p.hexrd("put OPENAI_API_KEY", secretValue+"OPENAI_API_KEY", "api.openai.com")
 	p.hexrd("delete TAVILY_API_KEY", "", "TAVILY_API_KEY")
+	p.hexrd("put SEARCH_KEY --scope researcher", "sk-1234", "SEARCH_KEY")
 	p.hexrd("audit summary", "", "OPENROUTER_API_KEY")
 	b := openBrowser(t)
 	b.do(chromedp.Navigate(p.console()))
@@ -152,6 +153,8 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.see(`tbody/tr[1][th="DATABASE_URL"]`, "Yes, secret but readable")
 	b.see(`tbody/tr[2][th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
 	b.seeRow("LOG_LEVEL", "Yes, plain setting")
+	b.see(`tr[th="SEARCH_KEY"]//code`, "# hexrd:")
+	b.see("summary", "You are /hexr/provisioner/dev/dev")
 	b.look("project")
 	b.click("a", "TAVILY_API_KEY")
 	b.see("h1", "TAVILY_API_KEY")
@@ -162,6 +165,7 @@ func TestInABrowserInAProject(t *testing.T) {
 
 	b.click("a", "Cluster")
 	b.see("button", "Start the probe")
+	b.see("summary", "You are /hexr/operator/dev")
 	b.look("project-cluster")
 
 	p.hexrd("run -- python3 agent.py", "", allRight)
@@ -171,6 +175,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.click("a", "Activity")
 	b.see(`tr[@class="refused"]`, "OPENAI_API_KEY")
 	b.seeRow("TAVILY_API_KEY", "undelete")
+	b.seeRow("provisioner dev/dev", "undelete")
 	b.seeRow("DATABASE_URL", "seen")
 	for host, s := range services {
 		b.seeRow(s.variable, "used, not seen")

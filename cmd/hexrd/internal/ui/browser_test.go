@@ -140,12 +140,23 @@ func (b *browser) show(name string) {
 	}
 }
 
+const columnsLineUp = `(heads => {
+	const edges = head => [...head.cells].map(cell => cell.offsetLeft).join();
+	return heads.every(a => heads.every(b => a.textContent != b.textContent || edges(a) == edges(b)));
+})([...document.querySelectorAll("thead tr")])`
+
 // look checks a page in light and dark mode and at the width of a phone, and takes a picture of each.
 func (b *browser) look(name string) {
 	b.t.Helper()
 	b.show(name)
 	if wrong := read[[]string](b, unusable); len(wrong) > 0 {
 		b.t.Errorf("%s: a keyboard or a screen reader can't use %s", name, strings.Join(wrong, "; "))
+	}
+	if strings.Contains(read[string](b, `document.body.innerText`), "`") {
+		b.t.Errorf("%s: it shows a backtick", name)
+	}
+	if !read[bool](b, columnsLineUp) {
+		b.t.Errorf("%s: tables with the same headings have different columns", name)
 	}
 	b.colours("dark")
 	b.show(name + "-dark")
@@ -225,7 +236,7 @@ func work(ctx context.Context, bots []*client.Client) {
 // TestInABrowser does what people do: watch a failover, find a refused access, look after secrets.
 func TestInABrowser(t *testing.T) {
 	control := startDev(t)
-	s := openAs(t, control, "/hexr/operator/ann")
+	s := openAs(t, control, "/hexr/operator/dev")
 	b := openBrowser(t)
 	b.do(chromedp.Navigate(s.Address()))
 
@@ -267,8 +278,8 @@ func TestInABrowser(t *testing.T) {
 
 	b.click("summary", "You are")
 	b.show("viewer")
-	b.click("button", "/hexr/provisioner/acme/ann")
-	b.see("span", "/hexr/provisioner/acme/ann")
+	b.click("button", "/hexr/provisioner/acme/dev")
+	b.see("span", "/hexr/provisioner/acme/dev")
 	b.click("a", "Secrets")
 	b.see("h1", "Secrets")
 	b.typeInto(`.filter input[name=agent]`, "billing")
@@ -334,7 +345,7 @@ func answerRequests(b *browser) {
 	b.see("a", "Requests 2")
 	b.look("asked")
 	b.click("summary", "You are")
-	b.click("button", "/hexr/provisioner/acme/ann")
+	b.click("button", "/hexr/provisioner/acme/dev")
 	b.see("h2", "acme/my-agent asks for api-keys/stripe")
 	b.see("a", "Requests 2")
 	b.look("requests")

@@ -8,12 +8,12 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-const devAuditor = "/hexr/auditor/ben"
+const devAuditor = "/hexr/auditor/dev"
 
 // openDev adds what only a dev cluster's console has: the project's provisioner and the probe.
 func (s *Server) openDev(ctx context.Context) (err error) {
 	if tenant, _, ok := strings.Cut(s.cfg.Project, "/"); ok {
-		if s.viewer.provisioner, err = s.devViewer(ctx, "/hexr/provisioner/"+tenant+"/ann"); err != nil {
+		if s.viewer.provisioner, err = s.devViewer(ctx, "/hexr/provisioner/"+tenant+"/dev"); err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !g.isLoopback(r.Host): // a name that an attacker points at this machine
 		http.Error(w, "The console is served only on 127.0.0.1 and localhost.", http.StatusMisdirectedRequest)
 	case g.ended.Load():
-		http.Error(w, "This session has ended. Close this tab, and run `hexrd ui` again.", http.StatusGone)
+		http.Error(w, "This session has ended. Close this tab, and run 'hexrd ui' again.", http.StatusGone)
 	case !strings.HasPrefix(r.URL.Path, g.path):
 		http.NotFound(w, r)
 	case g.hasCookie(r):
@@ -78,8 +78,8 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.SetCookie(w, &c)
 		enter(w)
 	default:
-		http.Error(w, "The address that `hexrd ui` printed works once, in one browser.\n"+
-			"If you did not open it, someone else did: stop `hexrd ui` with Ctrl-C, and restart it to get a new address.", http.StatusForbidden)
+		http.Error(w, "The address that 'hexrd ui' printed works once, in one browser.\n"+
+			"If you did not open it, someone else did: stop 'hexrd ui' with Ctrl-C, and restart it to get a new address.", http.StatusForbidden)
 	}
 }
 

@@ -90,7 +90,7 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 		return c, err
 	}
 	if !inProject {
-		return InDev(ctx, w.Control, cfg.Flags, consoleOperator)
+		return InDev(ctx, w.Control, cfg.Flags, projectOperator)
 	}
 	agent, _, err := w.DefaultAgent(ctx, w.Nearest())
 	if err != nil {

@@ -26,10 +26,7 @@ const (
 	Console     Class = "console" // an operator, who gets the dev cluster outside a project too
 )
 
-const (
-	projectOperator = "/hexr/operator/dev"
-	consoleOperator = "/hexr/operator/ann"
-)
+const projectOperator = "/hexr/operator/dev"
 
 // Secret is what a command says about the secrets that it works on. All fields are optional.
 type Secret struct {
@@ -50,7 +47,7 @@ type projectCall struct {
 func (p projectCall) identity(ctx context.Context, class Class) (string, error) {
 	switch {
 	case class == Console:
-		return consoleOperator, nil
+		return projectOperator, nil
 	case class == Provisioner, p.AllScopes:
 		return p.provisioner(), nil
 	case class == Lister && p.owner() != p.agent:
