@@ -90,7 +90,12 @@ def fetch_svid() -> None:
 
 @pytest.fixture
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """For tests that count connections or calls: clients wait for a slow node, and stay with it through an election."""
+    """For tests that count connections or calls, or open several at once: on a busy machine, those delay each other."""
+    be_patient(monkeypatch)
+
+
+def be_patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Clients wait for a slow node, and stay with it through an election."""
     limits = ["_wire._TIMEOUT", "_wire._EXCHANGE", "_wire._QUORUM_WAIT", "_cache.SILENCE", "_cache_watcher._BEGIN"]
     for kind in ("_sync", "_async"):
         limits += [f"{kind}.transport.CONNECT", f"{kind}.transport.PROBE_AFTER", f"{kind}.watch.SILENCE"]

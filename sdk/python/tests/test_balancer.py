@@ -11,6 +11,8 @@ import pytest
 from hexr import AsyncVaultClient
 from hexr.testing import DevCluster
 
+from .conftest import be_patient
+
 
 @pytest.mark.parametrize("fate", ["closed", "closed at the next request", "paused"])
 def test_broken_idle_connections_cause_no_error(
@@ -39,7 +41,9 @@ def test_broken_idle_connections_cause_no_error(
     async def main() -> None:
         async with await asyncio.start_server(forward, "127.0.0.1", 0) as balancer:
             async with AsyncVaultClient(f"127.0.0.1:{balancer.sockets[0].getsockname()[1]}") as vault:
-                await asyncio.gather(*(vault.exists("K") for _ in range(10)))
+                with monkeypatch.context() as while_connecting:  # the put below has the real limits
+                    be_patient(while_connecting)
+                    await asyncio.gather(*(vault.exists("K") for _ in range(10)))
                 broken.extend(writers)
                 for writer in broken if fate == "closed" else []:
                     writer.close()

@@ -19,6 +19,7 @@ from hexr import vault as functions
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("patient")
 def test_event_loops_in_several_threads(become: Callable[..., str], agent: str) -> None:
     """As of decorated coroutines, which share the process's clients."""
     become(agent)

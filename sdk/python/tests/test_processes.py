@@ -228,6 +228,7 @@ def test_forked_workers(become: Callable[..., str], agent: str) -> None:
         assert pool.map_async(_read, ["K"] * 4).get(60) == ["v"] * 4
 
 
+@pytest.mark.usefixtures("patient")
 def test_many_threads_share_a_client(vault: VaultClient) -> None:
     def work(number: int) -> list[str]:
         for i in range(5):

@@ -49,6 +49,7 @@ def test_a_shared_client_has_a_cache_for_each_role() -> None:
             assert by_role(client.get, "changing") == [value] * 3
 
 
+@pytest.mark.usefixtures("patient")
 def test_a_shared_async_client_follows_each_task() -> None:
     async def main() -> None:
         async with AsyncVaultClient() as client, as_researcher(lambda: AsyncVaultClient())() as hers:
