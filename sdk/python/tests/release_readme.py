@@ -1,4 +1,4 @@
-"""Types the README's commands into a terminal, in order, starting with an empty virtual environment. Run by `make test-readme`."""
+"""Types the READMEs' commands into a terminal, in order, starting with an empty virtual environment. Run by `make test-readme`."""
 
 from __future__ import annotations
 
@@ -18,8 +18,10 @@ from hexr.testing import find_hexrd
 
 from .conftest import REPOSITORY
 from .laptop import Laptop, open_laptop
-from .test_readme import CLUSTER, TYPED, VENV, commands_in
-from .test_tutorial import KEY
+from .production import open_production
+from .test_readme import CLUSTER, SDK_README, SDK_TYPED, TYPED, VENV, commands_in
+from .test_tutorial import KEY, blocks
+from .test_wrong_class import remedies
 
 OTHER_KEY, NEW_KEY = "Vb7Qm2Xc9Lk4Zt6Rw1Ny8Hd3Jf5Gs0Pa", KEY.replace("Zq8", "New")
 AGENT = """
@@ -69,16 +71,21 @@ def type_in(laptop: Laptop, directory: Path, command: str) -> str:
     return screen
 
 
-def test_a_first_visit(tmp_path: Path) -> None:
+def activate_empty_venv(laptop: Laptop) -> None:
     go = json.loads(subprocess.check_output(["go", "env", "-json", "GOROOT", "GOCACHE", "GOMODCACHE"]))
+    laptop.env |= go | {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.environ["PIP_FIND_LINKS"]}
+    laptop.env["PATH"] = f"{go['GOROOT']}/bin:{os.defpath}"
+    laptop.env["PATH"] = laptop.sh(VENV.replace("python3", sys.executable) + " && printenv PATH").stdout.strip()
+    laptop.sh("go telemetry off; ! command -v hexrd")
+
+
+def test_a_first_visit(tmp_path: Path) -> None:
     (shop := tmp_path / "shop").mkdir()
     (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nACME_API_KEY={OTHER_KEY}\n")
     (shop / "agent.py").write_text(AGENT)
     with open_laptop(tmp_path) as laptop:
-        laptop.env |= go | {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.environ["PIP_FIND_LINKS"]}
-        laptop.env["PATH"] = f"{go['GOROOT']}/bin:{os.defpath}"
-        laptop.env["PATH"] = laptop.sh(VENV.replace("python3", sys.executable) + " && printenv PATH").stdout.strip()
-        laptop.sh("go telemetry off; pip install --no-compile openai; ! command -v hexrd")
+        activate_empty_venv(laptop)
+        laptop.sh("pip install --no-compile openai")
 
         for command in filter(TYPED.__contains__, commands_in("README.md")):
             if command.startswith("hexrd hide"):  # until now, the call would not pass through hexrd to the stand-in
@@ -95,8 +102,45 @@ def test_a_first_visit(tmp_path: Path) -> None:
         assert [key for key, _ in laptop.received] == [KEY, KEY, KEY, OTHER_KEY, NEW_KEY, OTHER_KEY]
 
 
+def test_a_first_visit_to_the_sdk(tmp_path: Path) -> None:
+    agent, framework, tool = (text for _, text in blocks(SDK_README))
+    (shop := tmp_path / "shop").mkdir()
+    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\n")
+    (shop / "agent.py").write_text(agent + "import os; print(os.environ)")
+    with open_laptop(tmp_path) as laptop:
+        activate_empty_venv(laptop)
+
+        for command in commands_in(SDK_README)[1:]:
+            screen = type_in(laptop, shop if command.startswith("hexrd") else REPOSITORY, command)
+            assert re.search(SDK_TYPED[command], screen, re.DOTALL), f"{command}\n{screen}"
+            assert KEY not in screen
+            if "--import" in command:
+                (shop / ".env").unlink()
+
+        (shop / "framework.py").write_text(framework)
+        laptop.sh(f"cd shop; hexrd run -- {sys.executable} framework.py")  # this Python has LangChain
+        assert [key for key, _ in laptop.received] == [KEY] * 3
+        (shop / "tool.py").write_text(tool + "    return SEARCH_KEY\nprint(search('Raft'))")
+        assert laptop.sh("cd shop; hexrd run -- python tool.py").stdout == NEW_KEY + "\n"
+
+
 def test_a_cluster_grows(tmp_path: Path) -> None:
-    *steps, status = commands_in("README.md", CLUSTER)
-    script = "\n".join(["trap 'kill $(jobs -p); wait' EXIT", *steps, f"until {status} | grep 'more of 4'; do :; done"])
+    *steps, get = commands_in("README.md", CLUSTER)
+    steps = [f"until {step} | grep 'more of 4'; do :; done" if step.endswith("status") else step for step in steps]
+    audit = "hexrd --context test audit query --path SEARCH_KEY --output json"
+    script = "\n".join(["trap 'kill $(jobs -p); wait' EXIT", *steps, f"{get} > value", f"{audit} > rows"])
     laptop = Laptop(tmp_path, {"HOME": str(tmp_path), "PATH": f"{Path(find_hexrd()).parent}:{os.defpath}"})
-    assert "more of 4" in laptop.sh(f"timeout 200 bash -ec {shlex.quote(script)}").stdout
+
+    laptop.sh(f"timeout 200 bash -ec {shlex.quote(script)}")
+
+    assert (tmp_path / "value").read_text().strip() == "sk-1234"
+    rows = map(json.loads, (tmp_path / "rows").read_text().splitlines())
+    assert {(row["operation"], row["node"]) for row in rows} >= {("put", "n1"), ("get", "n4")}
+
+
+def test_the_remedy_for_the_wrong_class(tmp_path: Path) -> None:
+    with open_laptop(tmp_path) as laptop, open_production(laptop):
+        laptop.sh("hexrd context add test --from .")
+        for command in ("echo v | hexrd --context test put K --agent remedy/bot", "hexrd $PROVISIONER audit query"):
+            for issue, flags, _ in remedies(laptop.sh(f"! {command}").stderr):
+                laptop.sh(f"test -d {issue.split()[-1]} || {issue}; {command} {flags}")

@@ -1,4 +1,4 @@
-"""Every command in the README runs in some test."""
+"""Every command in the two READMEs runs in some test."""
 
 from __future__ import annotations
 
@@ -21,6 +21,14 @@ TYPED = {
 # release_readme.py also runs this command, and those under this heading.
 VENV = "python3 -m venv ~/.venvs/hexrd && . ~/.venvs/hexrd/bin/activate"
 CLUSTER = "Grow a cluster"
+SDK_README = "sdk/python/README.md"
+SDK_TYPED = {
+    "pip install './sdk/python[openai]'": r"Successfully installed .*hexr-.* openai-",
+    "hexrd run --import .env --proxy=only -- python agent.py": r"hidden from the program.*OPENAI_API_KEY",
+    "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, ",
+    "hexrd list": r"OPENAI_API_KEY[^\n]*hidden from the program",
+    "hexrd put SEARCH_KEY": r"version 1",
+}
 # The first runs this test, and `make test-sandbox-agents` runs the second.
 ELSEWHERE = {"make test", "hexrd run --sandbox -- claude"}
 
@@ -40,3 +48,4 @@ def commands_in(page: str, heading: str = "") -> list[str]:
 def test_no_command_is_untested() -> None:
     cluster = set(commands_in("README.md", CLUSTER))
     assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, *TYPED}
+    assert commands_in(SDK_README) == [VENV, *SDK_TYPED]
