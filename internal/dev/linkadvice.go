@@ -2,27 +2,53 @@ package dev
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// LinkAdvice is for a file with placeholders whose keys the agent lacks. It says how to use the project that may have rewritten the
-// file, and is empty if the dev cluster in dir has no such project.
-func LinkAdvice(dir, agent string) (advice string) {
+// LinkAdvice is for a file with placeholders whose keys the agent lacks. If a project of the dev cluster in dir may have rewritten the
+// file, it says how to use that project. It ends with the sentence otherwise, which may be empty.
+func LinkAdvice(dir, agent, otherwise string) string {
 	projects, _ := LoadProjects(dir) // the command has read them before
-	var moved []string
-	for _, p := range projects {
-		switch {
-		case p.Agent == agent || len(p.Rewritten) == 0:
-		case p.IsMissing():
-			moved = append(moved, fmt.Sprintf("If this project has moved from %s, run `hexrd project link %s`", hexrv1.Printable(p.Dir), p.Agent))
-		default:
-			advice = "If the file comes from a project in `hexrd project list`, run `hexrd project link AGENT`"
+	others := slices.DeleteFunc(slices.Clone(projects), func(p Project) bool { return p.Agent == agent || len(p.Rewritten) == 0 })
+	if len(others) == 0 {
+		return otherwise
+	}
+	var sentences []string
+	for _, p := range others {
+		link := fmt.Sprintf("If this project has moved from %s, run `hexrd project link %s`", hexrv1.Printable(p.Dir), projects.AgentToLink(p))
+		if p.IsMissing() && !slices.Contains(sentences, link) {
+			sentences = append(sentences, link)
 		}
 	}
-	if len(moved) > 0 {
-		return strings.Join(moved, ". ")
+	if len(sentences) == 0 {
+		sentences = []string{"If the file comes from a project in `hexrd project list`, run `hexrd project link AGENT`"}
 	}
-	return advice
+	if otherwise != "" {
+		sentences = append(sentences, "Otherwise, "+strings.ToLower(otherwise[:1])+otherwise[1:])
+	}
+	return strings.Join(sentences, ". ")
+}
+
+// AgentToLink returns the agent whose link gives another directory the project p. If p has moved, that is its directory's default,
+// and the other agents follow.
+func (ps Projects) AgentToLink(p Project) string {
+	if there := ps.Explicit().At(p.Path()); p.IsMissing() && len(there) > 0 {
+		return there[0].Agent
+	}
+	return p.Agent
+}
+
+// WithMoved adds to p's directory the agents that shared a directory with p's agent, if that directory is gone.
+func (ps Projects) WithMoved(p Project) Projects {
+	for _, old := range ps.Explicit() {
+		_, shared := ps.At(old.Path()).Of(p.Agent)
+		_, linked := ps.Explicit().At(p.Path()).Of(old.Agent)
+		if shared && !linked && old.IsMissing() {
+			ps = ps.With(old.LinkedTo(p.Path()))
+		}
+	}
+	return ps
 }

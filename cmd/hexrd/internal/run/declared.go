@@ -103,8 +103,8 @@ func (r *run) checkDeclared(ids string) error {
 		if quarantine.IsMarked(caller.DevDir(), owner.Agent) {
 			caution = "A sandboxed program may have edited its roles, so check them. "
 		}
-		return exit.Usagef("the program declares the agent %s, which belongs to %s. %sTo give it that project's secrets, run `hexrd project link %[1]s` or add --as %[4]s",
-			owner.Agent, hexrv1.Printable(owner.Dir), caution, hexrv1.Printable(ids))
+		return exit.Usagef("the program declares the agent %s, which belongs to %s. %sTo give it that project's secrets, run `hexrd project link %[5]s` or add --as %[4]s",
+			owner.Agent, hexrv1.Printable(owner.Dir), caution, hexrv1.Printable(ids), r.place.Projects.AgentToLink(owner))
 	}
 	return nil
 }

@@ -58,7 +58,8 @@ func (w Workplace) DefaultAgent(ctx context.Context, projects dev.Projects) (age
 		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.Dir+agent)))
 		_, claimed = w.Projects.Owner(agent)
 	}
-	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %[1]s` or use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
+	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %s` or use --as %[1]s",
+		owner.Agent, hexrv1.Printable(owner.Dir), w.Projects.AgentToLink(owner)), nil
 }
 
 // HasSecrets reports whether an agent has any secret, even a deleted one.

@@ -29,12 +29,8 @@ func (p planner) checkCommented() error {
 	}
 	maps.DeleteFunc(lacked, func(name string, _ dotenv.Variable) bool { return p.kept.All[name] != nil })
 	if len(lacked) > 0 {
-		advice := "If"
-		if link := p.linkAdvice(); link != "" {
-			advice = link + ". Otherwise, if"
-		}
-		p.say("warning: %s does not have the commented-out %s. %s the program needs one, %s its line, paste the real value over any placeholder, and import again",
-			p.owner(), notice.ShortList(slices.Sorted(maps.Keys(lacked))), advice, restoreLine)
+		advice := p.linkAdvice("If the program needs one, " + restoreLine + " its line, paste the real value over any placeholder, and import again")
+		p.say("warning: %s does not have the commented-out %s. %s", p.owner(), notice.ShortList(slices.Sorted(maps.Keys(lacked))), advice)
 	}
 	return nil
 }
