@@ -149,6 +149,28 @@ def test_a_later_env_file_wins(sh: Shell) -> None:
     assert got["key"]["OPENAI_API_KEY"] == "own" and "OPENAI_BASE_URL" not in got["key"]
 
 
+def test_a_service_with_its_own_key_gets_no_alias(sh: Shell) -> None:
+    sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} > .env && echo STRIPE_SECRET_KEY=own > .env.test")
+    inline = {"STRIPE_SECRET_KEY": "own"}
+    write_services(sh, "compose.yaml", web={}, later={"env_file": [".env", ".env.test"]}, inline={"environment": inline})
+    sh("hexrd run --import .env --proxy=only --rewrite -- true && hexrd project compose web later inline")
+    got = environments(sh)
+    assert "hexr~" in got["web"]["STRIPE_API_KEY"]
+    for name in ("later", "inline"):
+        assert {variable: value for variable, value in got[name].items() if "STRIPE" in variable} == inline
+
+
+def test_another_files_agent_is_named(sh: Shell) -> None:
+    sh("echo STRIPE_SECRET_KEY=sk_live_Zq7Other4Xw9Lm2Vb8Tn > .env")
+    sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} > .env.test")
+    write_services(sh, "compose.yaml", tests={"env_file": [".env", ".env.test"]})
+    sh("hexrd run --import .env --proxy=only --rewrite -- true")
+    sh("hexrd run --as dev/test --import .env.test --proxy=only --rewrite -- true")
+    advice = re.search("even if they load .env.test.*`(.*)`", sh("hexrd project compose 2>&1"))
+    assert advice
+    assert "fact-stripe" in sh(f"{advice[1]} && hexrd project compose && docker compose run tests {python(STRIPE)}")
+
+
 def test_no_proxy_exempts_no_keys_host(sh: Shell) -> None:
     """The name dev is to google.serper.dev what app is to linear.app."""
     write_services(
