@@ -22,6 +22,14 @@ func newEnvironmentTopic() *cobra.Command {
 
 // flagGroups are the headings under which a command's help lists its flags.
 var flagGroups = map[string][]struct{ title, flags string }{
+	"hexrd put": {
+		{"Value:", "file label expires rotation expected-version canary"},
+		{"Scope:", "agent tenant scope"},
+		{"Hiding a key:", "broker to lead"},
+		{"With --broker custom:", "methods header also-bearer basic query path"},
+		{"OAuth clients:", "token-url client-id grant client-secret-file client-auth oauth-scopes token-param"},
+		{"GitHub Apps:", "app installation repos permissions"},
+	},
 	"hexrd run": {
 		{"Importing:", "import rewrite allow-host"},
 		{"Choosing secrets:", "env env-names file cloud only"},

@@ -62,10 +62,12 @@ func TestHelpListsRunFirst(t *testing.T) {
 	}
 }
 
-func TestFlagsOfRunAreGrouped(t *testing.T) {
+func TestFlagsOfRunAndPutAreGrouped(t *testing.T) {
 	t.Parallel()
-	if text := runInProcess(t, 0, "run", "--help"); !regexp.MustCompile(`Other flags:\n +-h, .*\n\n`).MatchString(text) {
-		t.Errorf("add the other flags to flagGroups:\n%s", text)
+	for _, command := range []string{"run", "put"} {
+		if text := runInProcess(t, 0, command, "--help"); !regexp.MustCompile(`Other flags:\n +-h, .*\n\n`).MatchString(text) {
+			t.Errorf("add the other flags to flagGroups:\n%s", text)
+		}
 	}
 }
 

@@ -96,7 +96,7 @@ func putClientSecret(cmd *cobra.Command, path string) error {
 		if err != nil {
 			return err
 		}
-		return outputOf(cmd).one(resp, "%s: replaced the client secret in %s, brokered for %s. Brokers may take a minute to retry",
+		return outputOf(cmd).one(resp, "%s: replaced the client secret in %s, hidden, bound to %s. Brokers may take a minute to retry",
 			resp.GetPath(), resp.GetScope(), targets.Text(resp.GetBinding(), " and "))
 	})
 }

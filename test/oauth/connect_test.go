@@ -130,7 +130,7 @@ func TestConnect(t *testing.T) {
 		browser := w.chromium(t)
 		d.consent(browser, "button")
 		onPage(browser, t, `document.body.innerText.match("Close this tab")?.[0]`)
-		d.expect("mcp/docs: version 1 .* brokered for " + mcpURL + ".*exit 0")
+		d.expect("mcp/docs: version 1 .* hidden, bound to " + mcpURL + ".*exit 0")
 		w.shell(t, "cat opened", "code_challenge_method=S256")
 		useAcrossRefresh(t, "agent mcp/docs "+callMCP)
 		w.shell(t, "! agent mcp/docs 'hexrd get mcp/docs'", "BROKERED")

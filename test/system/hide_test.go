@@ -134,12 +134,12 @@ func TestPutOffersToHide(t *testing.T) {
 		onTerminal(t, home, []string{"put", name}, append([]string{"(hidden;", watchedKey + "\n"}, dialog...)...)
 	}
 	check("import OPENAI_BASE_URL=https://a.test; echo $key | hexrd put EXA_API_KEY", "run `hexrd put EXA_API_KEY --broker exa`, .*--proxy")
-	check("echo $key | hexrd put EXA_API_KEY --broker exa", "brokered for https://api.exa.ai")
+	check("echo $key | hexrd put EXA_API_KEY --broker exa", "hidden, bound to https://api.exa.ai")
 	put("OPENAI_API_KEY", "--broker custom", "")
-	put("POSTMARK_SERVER_TOKEN", "SMTP", "", "[y/N]", "\n", "not brokered", "")
+	put("POSTMARK_SERVER_TOKEN", "SMTP", "", "[y/N]", "\n", "not hidden", "")
 	put("TAVILY_API_KEY", "[y/N]", "y\n", "version 1", "")
 	check("hexrd run printenv TAVILY_API_KEY HTTPS_PROXY", "hexr~TAVILY_API_KEY\nhttp")
-	put("TAVILY_API_KEY", "brokered for https://api.tavily.com", "")
+	put("TAVILY_API_KEY", "hidden, bound to https://api.tavily.com", "")
 }
 
 func hideOnTerminal(t *testing.T, home, script string, dialog ...string) {

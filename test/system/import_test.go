@@ -106,7 +106,7 @@ var importStories = map[string][]importStep{
 		{"LLM_API_KEY=llm-real-key\nLLM_BASE_URL=https://llm.corp.example", "import; import --proxy --allow-host llm.corp.example", `program none .* sent only to LLM_API_KEY`},
 	},
 	"comment": {
-		{"# hexrd: --to https://api.acme.example --header 'X-Key: {}'\nACME=acme-real-key", "provisioner import .env", `reads the comment above ACME.* not brokered`},
+		{"# hexrd: --to https://api.acme.example --header 'X-Key: {}'\nACME=acme-real-key", "provisioner import .env", `reads the comment above ACME.* not hidden`},
 		{"", "import --proxy; import --proxy", `1 unchanged .* sent only to ACME https://api.acme.example `},
 		{"", `run --proxy sh -c 'echo $ACME; curl -sS -x $HTTPS_PROXY -H "X-Key: $ACME" https://api.acme.example/a'`, `hexr~ACME accepted /a`},
 		{otherComment + "ACME=acme-real-key", "import; import --allow-host other.example", `line 2: ACME is hidden .* exit 2 .* ACME https://other.example `},

@@ -44,7 +44,7 @@ func TestImportFromChecksFirst(t *testing.T) {
 	check(export.run(bot, 0, importJSON("--skip-invalid")...), "1 stored, 6 skipped")
 	s.says(bot, 0, "hunter2", "get", "a")
 	s.run(bot, 0, "undelete", "deleted")
-	check(s.input(`{"a": "new", "key": "sk-hunter2"}`).run(ann, 0, importJSON("--agent", bot, "--replace")...), "a: version 2", "brokered for")
+	check(s.input(`{"a": "new", "key": "sk-hunter2"}`).run(ann, 0, importJSON("--agent", bot, "--replace")...), "a: version 2", "hidden, bound to")
 }
 
 func TestImportFromResumes(t *testing.T) {

@@ -64,14 +64,14 @@ func TestRun(t *testing.T) {
 	if rows := s.run(agent, 0, "audit", "query").output(); strings.Contains(rows, "sk-typed") {
 		t.Error("a value that was taken for a path is in the audit")
 	}
-	s.input("sk-real-1234567890").says(provisioner, 0, "brokered for https://api.openai.com/v1", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
+	s.input("sk-real-1234567890").says(provisioner, 0, "hidden, bound to https://api.openai.com/v1", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
 	s.says(agent, 0, "expires", "describe", "api-keys/openai")
 	env := filepath.Join(t.TempDir(), ".env")
 	if err := os.WriteFile(env, []byte("jira=jira-0987654321\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.says(provisioner, 0, "brokered for https://acme.atlassian.net", "import", env, "--tenant", tenant) // the binding is inherited
-	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                         // as `hexrd run -- env` prints it
+	s.says(provisioner, 0, "hidden, bound to https://acme.atlassian.net", "import", env, "--tenant", tenant) // the binding is inherited
+	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                             // as `hexrd run -- env` prints it
 		t.Fatal(err)
 	}
 	s.says(provisioner, exitUsage, "contains a `hexrd run` placeholder", "import", env, "--tenant", tenant)

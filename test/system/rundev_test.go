@@ -150,7 +150,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"google", "echo GOOGLE_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd hide --as dev/google -- COMMAND"},                           // it may be for Maps
 		{"google", "echo GEMINI_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
-			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "brokered for"},
+			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "hidden, bound to"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy=only -- true"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},

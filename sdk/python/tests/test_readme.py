@@ -14,7 +14,7 @@ TYPED = {
     "make demo": r"/writer +get +notes +denied.*/n4 +member.join.*That was the tour",
     "hexrd hide -- python agent.py": r"ACME_API_KEY +https://api.acme.test",
     "hexrd list": r"ACME_API_KEY.*OPENAI_API_KEY",
-    "hexrd put OPENAI_API_KEY": r"version 2.* brokered for https://api.openai.com",
+    "hexrd put OPENAI_API_KEY": r"version 2.* hidden, bound to https://api.openai.com",
     "hexrd audit summary": r"OPENAI_API_KEY",
     "hexrd ui": r"http://127.0.0.1",
 }
