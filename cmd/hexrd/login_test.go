@@ -149,7 +149,7 @@ func TestPersonWithTwoTenants(t *testing.T) {
 		ann.want("hexrd audit query --caller "+caller, 0, "as auditor/beta")
 	}
 	advice := ann.want("echo OPENAI_API_KEY=sk-1234567890 >env; hexrd import --context prod env --agent beta/bot", 0, "hexrd put [^`]+")
-	ann.want("unset HEXR_CONTEXT; echo sk-1234567890 | "+advice, 0, "brokered")
+	ann.want("unset HEXR_CONTEXT; echo sk-1234567890 | "+advice, 0, "hidden, bound to")
 	for _, person := range []string{"ann@acme.com", "/oidc/sso/email/ann_40acme.com"} {
 		operator.want("hexrd block "+person, exit.Usage, "hexrd user remove")
 	}

@@ -84,7 +84,7 @@ func TestCommandsInAProject(t *testing.T) {
 		{"shop", `echo b | hexrd put DB; echo c | hexrd run "$0" put DB`, "as agent\nDB: version 2.*DB: version 3"},
 		{"shop", "echo sk-next-1234567890 | hexrd rotate OPENAI_API_KEY", "as provisioner\nOPENAI_API_KEY: version 2"},
 		{"shop", "hexrd delete OPENAI_API_KEY; hexrd undelete OPENAI_API_KEY", "run `hexrd undelete OPENAI_API_KEY`\n.*version 2 restored"},
-		{"shop", "echo sk-role-1234567890 | hexrd put K --scope writer --broker openai; hexrd destroy K --all --scope writer", "dev/shop/writer, brokered.*K: destroyed"},
+		{"shop", "echo sk-role-1234567890 | hexrd put K --scope writer --broker openai; hexrd destroy K --all --scope writer", "dev/shop/writer, hidden.*K: destroyed"},
 		{"shop", "echo 2 | hexrd put FOREIGN --agent acme/other; hexrd list --agent acme/other", "as provisioner.*as operator.*FOREIGN +2"},
 		{"shop", "hexrd request create NEW --reason test; hexrd request list", "as agent.*as provisioner.*dev/shop +NEW"},
 		{"shop", "hexrd audit summary >out; hexrd audit query >>out; cat out; ! grep FOREIGN out", "1 of 2 secrets were not used.*provisioner/dev/dev +delete +OPENAI_API_KEY"},
