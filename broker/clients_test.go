@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
@@ -18,6 +19,7 @@ func TestClientRequests(t *testing.T) {
 	s := newStage(t)
 	for name, test := range map[string]func(*testing.T, *stage){
 		"ranges": testRanges, "paths": testPaths, "unbound": testUnbound, "default key": testDefaultKey, "with tunnels": testWithTunnels,
+		"OAuth token": testOAuthToken,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s.services.take()
@@ -39,6 +41,26 @@ func testPaths(t *testing.T, s *stage) {
 			s.refused(t, sent, got, "UNBOUND")
 		} else if seen := s.services.take(); len(seen) != 1 || seen[0].URI != want {
 			t.Errorf("%s arrived as %v: %s", sent, seen, got.body)
+		}
+	}
+}
+
+func testOAuthToken(t *testing.T, s *stage) {
+	const token, key = "sk-ant-oat01-0123456789", "sk-ant-api03-0123456789"
+	before := map[string]string{"Authorization": "Bearer "}
+	for _, c := range []struct{ host, value, sent, want string }{
+		{"api.anthropic.com", token, "Authorization", "Authorization"},
+		{"api.anthropic.com", token, "X-Api-Key", "X-Api-Key"},
+		{"api.anthropic.com", key, "Authorization", "X-Api-Key"},
+		{"api.other.com", token, "Authorization", "X-Api-Key"},
+	} {
+		s.put(t, "claude", c.value, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("x-api-key", c.host, "")}})
+		r := bare(t, s.base+"/"+c.host+"/v1/models")
+		r.Header.Set(c.sent, before[c.sent]+Placeholder("claude"))
+		got := send(t, r)
+		seen := s.services.take()
+		if len(seen) != 1 || seen[0].Header.Get("Authorization")+seen[0].Header.Get("X-Api-Key") != before[c.want]+c.value {
+			t.Errorf("%v arrived as %v: %s", c, seen, got.body)
 		}
 	}
 }
