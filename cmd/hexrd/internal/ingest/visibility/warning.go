@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 )
 
 // HidingWarning returns what a user who gives a secret this binding should know, or "".
@@ -19,7 +20,7 @@ func HidingWarning(secret string, b *hexrv1.Binding) string {
 		return ""
 	}
 	risk := " that anybody can guess"
-	if b.GetLead() != "" {
+	if !targets.Guessable(b) {
 		risk = ", and gets wrong results"
 	}
 	return "warning: if a program signs, encrypts or compares with " + secret + ", or serves it to browsers, it now does so with a placeholder" + risk + ". " +
