@@ -76,6 +76,9 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 					return err
 				}
 				warnOfDroppedFields(cmd, old)
+				if len(opts.Value) > 0 {
+					warnOfMisfit(cmd, args[0], opts.Value, old.GetBinding())
+				}
 				warnOfShadows(ctx, cmd, c, args[0], scope)
 				return nil
 			})
