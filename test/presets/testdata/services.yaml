@@ -6,7 +6,7 @@
 #   env      other lines of the imported file
 #   answer   the response, with status or else 200. The default is a chat completion
 #   clients  a package for python or node, and a call, which can use the variables key and chat. It gets --proxy if it or its preset says so.
-#            With a remedy, the call must fail, and the import must print that text. Otherwise `hexrd run` must print nothing
+#            `hexrd run` must print nothing
 
 airtable:
   host: api.airtable.com
@@ -516,8 +516,7 @@ xai:
   host: api.x.ai
   clients:
     - python: xai-sdk
-      remedy: base_url="https://api.x.ai/v1"
-      call: import xai_sdk; xai_sdk.Client(timeout=5).chat.create("m", messages=[xai_sdk.chat.user("hi")]).sample()
+      call: import xai_sdk; xai_sdk.Client().chat.create("m", messages=[xai_sdk.chat.user("hi")]).sample()
     - python: openai
       call: import openai; openai.OpenAI(api_key=key, base_url="https://api.x.ai/v1").chat.completions.create(**chat)
 
