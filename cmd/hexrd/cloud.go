@@ -156,7 +156,7 @@ and renews it automatically.`,
 			})
 		},
 	}
-	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
+	cmd.Flags().String("scope", "", "scope to use: one of the agent's roles, or a full scope")
 	return cmd
 }
 

@@ -20,7 +20,7 @@ func namesScope(cmd *cobra.Command) bool { return slices.ContainsFunc(scopeFlags
 // addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
 // TENANT.
 func addScopeFlags(cmd *cobra.Command) {
-	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
+	cmd.Flags().String("scope", "", "scope to use: one of the agent's roles, or a full scope")
 	cmd.Flags().String("agent", "", "use this agent's scope: TENANT/AGENT")
 	cmd.Flags().String("tenant", "", "use this tenant's shared scope")
 	cmd.MarkFlagsMutuallyExclusive(scopeFlags...)
