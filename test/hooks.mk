@@ -3,13 +3,16 @@ HOOKS := $(TOOLS)/hooks
 SLOW += test-hooks
 
 .PHONY: test-hooks
-test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest newest) ## Run clients that ignore HTTPS_PROXY under --proxy
-	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(NODE)/bin/node" \
+test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest node22 newest) ## Run clients that ignore HTTPS_PROXY under --proxy
+	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(HOOKS)/node22/bin/node $(NODE)/bin/node" \
 		$(GO_SUITE) -exec "$(ISOLATED)" ./cmd/hexrd/internal/run/hooks
 	$(SANDBOX_PYTEST) test/hooks
 
 $(HOOKS)/oldest:
 	micromamba create -y -q -p $@ -c conda-forge nodejs=20.20 python=3.9
+
+$(HOOKS)/node22:
+	micromamba create -y -q -p $@ -c conda-forge nodejs=22
 
 $(HOOKS)/newest:
 	micromamba create -y -q -p $@ -c conda-forge python=3.14

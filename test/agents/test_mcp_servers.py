@@ -1,6 +1,5 @@
 """Agent code on MCP's official SDKs starts Brave's server."""
 
-import re
 from typing import NamedTuple
 
 import pytest
@@ -18,10 +17,7 @@ class Agent(NamedTuple):
 
     def run(self, sh: Shell, flags: str, server: str, env: str) -> str:
         (sh.directory / self.command.split()[1]).write_text(self.source % env)
-        try:  # only an import reads the source, and it also remembers --proxy
-            return sh(f"hexrd run --import /dev/null {flags} -- {self.command} {server} 2>&1")
-        finally:
-            sh("hexrd run --import /dev/null --proxy=false -- true")
+        return sh(f"hexrd run {flags} -- {self.command} {server} 2>&1")
 
 
 PYTHON = Agent(
@@ -59,14 +55,20 @@ client.connect(new StdioClientTransport({ command: process.argv[2], args: proces
 
 
 @pytest.mark.parametrize("agent", [PYTHON, NODE], ids=["python", "node"])
-@pytest.mark.parametrize("flags", ["--proxy", "--proxy --only BRAVE_API_KEY"])
-def test_the_remedy_for_a_scrubbed_environment_works(sh: Shell, services: Services, agent: Agent, flags: str) -> None:
-    said = agent.run(sh, flags, f"env NODE_EXTRA_CA_CERTS=$SSL_CERT_FILE {SERVER}", agent.scrubbed)
-    assert services.refused == ["api.search.brave.com"], said
-    assert "an MCP server gets a placeholder in BRAVE_API_KEY" in said
-    wrapper = "".join(re.findall(r"`(hexrd run .*)SERVER`", said))
-    assert bool(wrapper) == ("--only" not in flags)
-
-    said = agent.run(sh, flags, wrapper + SERVER, agent.whole)
+def test_a_server_needs_only_its_key(sh: Shell, agent: Agent) -> None:
+    said = agent.run(sh, "--proxy=only", SERVER, agent.scrubbed)
     assert ANSWER in said
     assert "placeholder" not in said
+
+
+@pytest.mark.parametrize("agent", [PYTHON, NODE], ids=["python", "node"])
+@pytest.mark.parametrize("flags", ["--proxy", "--proxy=only --others deny"])
+def test_the_remedies_for_other_modes_work(sh: Shell, services: Services, agent: Agent, flags: str) -> None:
+    said = agent.run(sh, flags, f"env NODE_EXTRA_CA_CERTS=$SSL_CERT_FILE {SERVER}", agent.scrubbed)
+    assert services.refused == ["api.search.brave.com"], said
+    assert "a child process gets a placeholder for BRAVE_API_KEY" in said
+
+    for server in SERVER, f"hexrd run --proxy=only --only BRAVE_API_KEY -- {SERVER}":
+        said = agent.run(sh, flags, server, agent.whole)
+        assert ANSWER in said
+        assert "placeholder" not in said

@@ -13,7 +13,7 @@ test('msw answers fetch', async () => {
   assert.equal(await ask('msw'), 'mocked');
 });
 
-test('msw answers axios (tunneled)', async () => {
+test('msw answers axios', async () => {
   server.use(http.post('https://google.serper.dev/search', () => HttpResponse.json({ organic: [{ title: 'mocked' }] })));
   assert.equal(await search('msw'), 'mocked');
 });

@@ -15,7 +15,7 @@ test('nock answers axios', async () => {
   assert.equal(await search('nock'), 'mocked');
 });
 
-test('nock answers a client with its own agent (tunneled)', async () => {
+test('nock answers a client with its own agent', async () => {
   nock('https://google.serper.dev').get('/account').reply(204);
   const options = { agent: new https.Agent(), headers: { 'X-API-KEY': process.env.SERPER_API_KEY } };
   const [reply] = await once(https.get('https://google.serper.dev/account', options), 'response');

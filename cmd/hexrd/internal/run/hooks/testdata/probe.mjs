@@ -3,6 +3,7 @@ import { exec } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
+import http2 from 'node:http2';
 import https, { get } from 'node:https';
 import { connect, createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
@@ -28,6 +29,13 @@ async function request(options, send = get) {
   return response.statusCode;
 }
 
+async function overHTTP2() {
+  const session = http2.connect(`https://${headers.Host}`, defaults).on('error', () => {}); // the request fails too
+  const [response] = await once(session.request({ 'hexr-challenge': '1' }), 'response');
+  session.destroy();
+  return response[':status'];
+}
+
 // Starts a child with two preloaded files in one flag, as Next.js 15 does under Yarn's Plug'n'Play.
 async function joined(...files) {
   const env = { ...process.env, NODE_OPTIONS: `--require=${JSON.stringify(files.join(' '))} --no-warnings` };
@@ -45,7 +53,8 @@ const ways = {
   other_host: () => plain({ servername: 'other.example.com' }),
   certificate: () => plain({ cert: pem, key: pem }),
   context: () => plain({ secureContext: createSecureContext({ ca: pem, cert: pem, key: pem }) }),
-  only_http2: () => plain({ ALPNProtocols: ['h2'] }),
+  only_http2: overHTTP2,
+  not_http: () => plain({ ALPNProtocols: ['imap'] }),
   default_cas: () => plain({ ca: undefined }),
   permission: async () => (await promisify(exec)(`"${process.execPath}" ${permission} --no-warnings -p 200`)).stdout.trim(), // as npm runs a script
   joined_first: () => joined(hook, './.pnp.cjs'),
