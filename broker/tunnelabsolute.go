@@ -11,7 +11,7 @@ import (
 // The rules of a decrypted tunnel apply, and the front verifies the service in the client's place.
 func (f *Front) serveAbsolute(w http.ResponseWriter, r *http.Request) {
 	t, to := f.cfg.Tunnels, strings.ToLower(net.JoinHostPort(r.URL.Hostname(), cmp.Or(r.URL.Port(), "443")))
-	hasKey := f.isKey(proxyPassword(r))
+	r, hasKey := f.admit(r)
 	if !hasKey {
 		f.challenge(w, r, to)
 		return
