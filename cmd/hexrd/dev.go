@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
@@ -32,8 +33,8 @@ A dev cluster does not isolate processes of the same user. Anyone who can read i
 directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if os.Getenv(dev.SandboxEnv) != "" { // a program that unsets it can run a cluster of its own
-				return exit.WrongUsage(dev.ErrInSandbox)
+			if os.Getenv(devproject.SandboxEnv) != "" { // a program that unsets it can run a cluster of its own
+				return exit.WrongUsage(devproject.ErrInSandbox)
 			}
 			return nil
 		},

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
@@ -46,6 +47,9 @@ nodes restart, which delays calls for a moment. The command fails unless the cop
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
+			if _, err := devproject.Load(*dir); err != nil { // a restore would refuse the backup
+				return err
+			}
 			if err := dev.Backup(ctx, *dir, file, to, passphrase.identities()[0], nodeChecker{}); err != nil {
 				return err
 			}
@@ -97,7 +101,7 @@ func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
 	}
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	movedTo, err := dev.Restore(ctx, dir, in, replace, passphrase.identities()...)
+	movedTo, err := dev.Restore(ctx, dir, in, replace, devproject.MoveHome, passphrase.identities()...)
 	if movedTo != "" {
 		cmd.PrintErrf("hexrd: the previous cluster stays in %s until you delete it. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
 		if fronts, _ := os.ReadDir(localstate.Fronts.Path(movedTo)); len(fronts) > 0 {
@@ -112,7 +116,7 @@ func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
 
 // markSandboxed is for the backups of 0.4.0, which gave no ledger to an agent whose sandboxes all ran with --only.
 func markSandboxed(ctx context.Context, dir string) error {
-	projects, err := dev.LoadProjects(dir)
+	projects, err := devproject.Load(dir)
 	for _, p := range projects {
 		if p.Sandbox != nil {
 			err = errors.Join(err, quarantine.Mark(ctx, dir, p.Agent))

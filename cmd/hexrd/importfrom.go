@@ -14,9 +14,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // importFlags are the flags of `hexrd import`.
@@ -25,7 +25,7 @@ type importFlags struct {
 	from                string
 	dryRun, skipInvalid bool
 	hide                bool
-	proxy               dev.ProxyMode
+	proxy               devproject.ProxyMode
 	allowedHosts        []string
 }
 

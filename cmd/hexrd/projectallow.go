@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 func newProjectAllowCommand() *cobra.Command {
@@ -36,7 +36,7 @@ Hosts apply at once to the new connections of running sandboxes. Paths, localhos
 	return cmd
 }
 
-func addSandboxFlags(cmd *cobra.Command, s *dev.Sandbox) {
+func addSandboxFlags(cmd *cobra.Command, s *devproject.Sandbox) {
 	f := cmd.Flags()
 	f.StringArrayVar(&s.Read, "read", nil, "let the sandbox read this path; can be repeated")
 	f.StringArrayVar(&s.Write, "write", nil, "let the sandbox write this path, such as .git; can be repeated")

@@ -13,10 +13,10 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -56,7 +56,7 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 		if !proxyModeOf(cmd).Proxies() {
 			cmd.PrintErrln("hexrd: runs in this project now use --proxy, which the key needs")
 		}
-		if err := dev.RememberProxy(cmd.Context(), calledDevDir(cmd), projectOf(cmd)); err != nil {
+		if err := devproject.RememberProxy(cmd.Context(), calledDevDir(cmd), projectOf(cmd)); err != nil {
 			return nil, err
 		}
 	}
@@ -66,7 +66,7 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 }
 
 // proxyModeOf returns the mode of the project in which a command runs.
-func proxyModeOf(cmd *cobra.Command) dev.ProxyMode {
+func proxyModeOf(cmd *cobra.Command) devproject.ProxyMode {
 	w, _ := caller.LoadWorkplace() // the command has found its project with it
 	p, _ := w.Nearest().Of(projectOf(cmd))
 	return p.ProxyMode()

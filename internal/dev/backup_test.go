@@ -50,7 +50,7 @@ func TestRestoreLosesNothing(t *testing.T) {
 	refuses := func(data []byte, passphrase string, replace bool, want string) {
 		t.Helper()
 		key, _ := age.NewScryptIdentity(passphrase)
-		_, err := Restore(t.Context(), l.Dir, bytes.NewReader(data), replace, key)
+		_, err := Restore(t.Context(), l.Dir, bytes.NewReader(data), replace, keepHome, key)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sk-") || keyIn(l.Dir) != "mine" {
 			t.Fatalf("%d of %d bytes: got %v and the key %q, want %q", len(data), len(whole), err, keyIn(l.Dir), want)
 		}
@@ -62,18 +62,12 @@ func TestRestoreLosesNothing(t *testing.T) {
 	for n := range whole {
 		refuses(whole[:n], "right", true, "truncated")
 	}
-	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), true, key); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
+	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), true, keepHome, key); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
 		t.Errorf("%v: restored %q, and kept %q", err, keyIn(l.Dir), keyIn(movedTo))
 	}
 }
 
-func TestProjectsMoveWithTheHomeDirectory(t *testing.T) {
-	for dir, want := range map[string]string{"/old/ann": "/new", "/old/ann/a/b": "/new/a/b", "/old/anna": "/old/anna", "/old/ann/caf\xe9": "/new/caf\xe9"} {
-		if got := (Projects{}).With(Project{Dir: dir}).moved("/old/ann", "/new"); len(got.At(want)) != 1 {
-			t.Errorf("%q became %v", dir, got)
-		}
-	}
-}
+func keepHome(context.Context, string, string, string) error { return nil }
 
 func FuzzUnpack(f *testing.F) {
 	for _, h := range []tar.Header{{Name: "file"}, {Name: "dir/"}, {Name: "../file"}, {Name: "link", Typeflag: tar.TypeSymlink, Linkname: ".."}} {

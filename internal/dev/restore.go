@@ -25,9 +25,12 @@ func CheckRestore(dir string, replace bool) error {
 	return CheckDir(dir)
 }
 
+// MoveHome changes the projects of the cluster in dir from one home directory to another.
+type MoveHome func(ctx context.Context, dir, from, to string) error
+
 // Restore fills dir from a backup. It touches an existing cluster only after it has read the whole backup, and returns the
 // directory that it moved that cluster to.
-func Restore(ctx context.Context, dir string, in io.Reader, replace bool, keys ...age.Identity) (movedTo string, err error) {
+func Restore(ctx context.Context, dir string, in io.Reader, replace bool, moveHome MoveHome, keys ...age.Identity) (movedTo string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
@@ -42,6 +45,13 @@ func Restore(ctx context.Context, dir string, in io.Reader, replace bool, keys .
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(staged.Dir)) }()
 	if err := stage(ctx, staged, in, keys...); err != nil {
+		return "", fmt.Errorf("%w. Nothing was changed", err)
+	}
+	home, err := os.ReadFile(filepath.Join(staged.Dir, homeEntry))
+	if err == nil {
+		err = moveHome(ctx, staged.Dir, string(home), realHome())
+	}
+	if err != nil {
 		return "", fmt.Errorf("%w. Nothing was changed", err)
 	}
 	if replace && IsRunning(dir) {
@@ -88,7 +98,7 @@ func stage(ctx context.Context, l Layout, in io.Reader, keys ...age.Identity) er
 	return relocate(ctx, l)
 }
 
-// relocate gives the nodes ports that are free here, and moves projects to this user's home directory.
+// relocate gives the nodes ports that are free here.
 func relocate(ctx context.Context, l Layout) error {
 	state, err := loadState(l.state())
 	if err != nil {
@@ -100,13 +110,7 @@ func relocate(ctx context.Context, l Layout) error {
 			return err
 		}
 	}
-	if err := state.save(l.state()); err != nil {
-		return err
-	}
-	return UpdateProjects(ctx, l.Dir, func(ps Projects) (Projects, error) {
-		home, err := os.ReadFile(filepath.Join(l.Dir, homeEntry))
-		return ps.moved(string(home), realHome()), err
-	})
+	return state.save(l.state())
 }
 
 // moveAside moves a stopped cluster into a new subdirectory, where it can run again.

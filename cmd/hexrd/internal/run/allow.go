@@ -6,6 +6,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -16,14 +17,14 @@ const repairWorktree = "git does not list this worktree, so the sandbox has none
 
 // AllowOptions are what the command line of `hexrd project allow` says.
 type AllowOptions struct {
-	dev.Sandbox
+	devproject.Sandbox
 	Remove bool
 	Caller caller.Config
 }
 
 // Allow changes the sandbox that applies in the working directory, and returns the project that remembers it.
-func Allow(ctx context.Context, o AllowOptions) (p dev.Project, err error) {
-	if dev.InSandbox() {
+func Allow(ctx context.Context, o AllowOptions) (p devproject.Project, err error) {
+	if devproject.InSandbox() {
 		return p, exit.Usagef("a sandboxed program cannot change its sandbox: run this command outside, in the project's directory")
 	}
 	place, err := caller.LoadWorkplace()
@@ -55,9 +56,9 @@ func Allow(ctx context.Context, o AllowOptions) (p dev.Project, err error) {
 			return p, err
 		}
 	}
-	err = dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+	err = devproject.Update(ctx, caller.DevDir(), func(latest devproject.Projects) (devproject.Projects, error) {
 		if current, found = latest.SandboxFor(place.Dir, ""); !found {
-			p.Implicit, p.Proxy, p.Sandbox = false, true, &dev.Sandbox{}
+			p.Implicit, p.Proxy, p.Sandbox = false, true, &devproject.Sandbox{}
 			latest, current.Owner = latest.With(p), p
 		}
 		flags, err := o.apply(current, place.Dir, hidden)
@@ -72,7 +73,7 @@ func Allow(ctx context.Context, o AllowOptions) (p dev.Project, err error) {
 }
 
 // apply returns the flags to store. It adds none that a start would refuse, but can always remove one.
-func (o AllowOptions) apply(current dev.Remembered, workDir string, hidden []*hexrv1.SecretInfo) (_ dev.Sandbox, err error) {
+func (o AllowOptions) apply(current devproject.Remembered, workDir string, hidden []*hexrv1.SecretInfo) (_ devproject.Sandbox, err error) {
 	stored, change := *current.Owner.Sandbox, current.Stored(o.Sandbox)
 	if stored.Reach, err = sandbox.NormalHosts(stored.Reach); err != nil {
 		return stored, err
@@ -105,7 +106,7 @@ func (o AllowOptions) sayEffect(isNew bool) {
 
 // rememberedHosts reads the project's --reach again, since Allow may have changed it. If that fails, there are none.
 func (r *run) rememberedHosts() []string {
-	projects, _ := dev.LoadProjects(caller.DevDir())
+	projects, _ := devproject.Load(caller.DevDir())
 	remembered, _ := projects.SandboxFor(r.place.Dir, caller.AgentOf(r.ids))
 	return remembered.Reach
 }

@@ -7,10 +7,10 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // choice is who a program runs as.
@@ -22,7 +22,7 @@ type choice struct {
 }
 
 // chooseAgent chooses between the agent that a program declares and the directory's.
-func (r *run) chooseAgent(ctx context.Context, projects dev.Projects) (c choice, err error) {
+func (r *run) chooseAgent(ctx context.Context, projects devproject.Projects) (c choice, err error) {
 	declared, imported, incomplete := sourcecode.DeclaredAgent(r.Command)
 	if incomplete != nil {
 		r.Caller.Say("the search for @hexr_agent is incomplete: %s. If a role is missing, name all roles with --as", hexrv1.Printable(incomplete.Error()))
@@ -110,12 +110,12 @@ func (r *run) checkDeclared(ids string) error {
 }
 
 // adopt makes the working directory the project of a declared agent if neither has one, and returns that new project.
-func (r *run) adopt(ctx context.Context) (added *dev.Project, err error) {
+func (r *run) adopt(ctx context.Context) (added *devproject.Project, err error) {
 	if r.second || len(r.place.Nearest()) > 0 || r.place.Dir == "" {
 		return nil, nil
 	}
 	agent := caller.AgentOf(r.ids)
-	err = dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+	err = devproject.Update(ctx, caller.DevDir(), func(latest devproject.Projects) (devproject.Projects, error) {
 		if len(latest.Nearest(r.place.Dir)) > 0 { // another run came first
 			return latest, nil
 		}
@@ -123,7 +123,7 @@ func (r *run) adopt(ctx context.Context) (added *dev.Project, err error) {
 			r.Caller.Say("the project of %s is %s. To use commands such as `hexrd put` here too, run `hexrd project link %[1]s`", agent, hexrv1.Printable(other.Dir))
 			return latest, nil
 		}
-		added = &dev.Project{Dir: r.place.Dir, Agent: agent, Implicit: true}
+		added = &devproject.Project{Dir: r.place.Dir, Agent: agent, Implicit: true}
 		r.Caller.Say("remembering %s for this directory", agent)
 		return latest.With(*added), nil
 	})

@@ -10,6 +10,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
@@ -26,7 +27,7 @@ func (r *run) nest(ctx context.Context, flags client.Config) error {
 	_, unusable := r.who.ClientConfig()
 	switch own := found && r.who.WorkloadAPI() == outer.Workload; {
 	case r.Sandboxed != nil && *r.Sandboxed, r.Sandbox.Widens(), len(r.Imports) > 0:
-		return exit.WrongUsage(dev.ErrInSandbox)
+		return exit.WrongUsage(devproject.ErrInSandbox)
 	case !own && (unusable != nil || r.As != ""):
 		return exit.Usagef("this program has no identity to pass on: start the outer `hexrd run` without --only")
 	case !own: // another cluster, which --reach allows

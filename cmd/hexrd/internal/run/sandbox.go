@@ -10,6 +10,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
@@ -40,7 +41,7 @@ func (r *run) chooseSandbox() error {
 	case r.Proxy != nil && !r.Proxy.Proxies():
 		return exit.Usagef("the sandbox needs the proxy: remove --proxy=false")
 	case len(r.Imports) > 0 && r.Sandboxed != nil:
-		remembered.Sandbox = dev.Sandbox{}
+		remembered.Sandbox = devproject.Sandbox{}
 	case isRemembered:
 		r.explain(remembered)
 	}
@@ -51,7 +52,7 @@ func (r *run) chooseSandbox() error {
 }
 
 // checkAgentChoice refuses an agent that a sandboxed program could have chosen, by naming a subdirectory or editing the source.
-func (r *run) checkAgentChoice(remembered dev.Remembered) error {
+func (r *run) checkAgentChoice(remembered devproject.Remembered) error {
 	projects := r.place.Nearest()
 	editable := len(projects.Explicit()) > 0 || remembered.Root != r.place.Dir || r.declared && caller.AgentOf(r.ids) != caller.DirectoryAgent()
 	if _, own := projects.Of(caller.AgentOf(r.ids)); r.As == "" && r.ids != "" && !own && editable {
@@ -61,7 +62,7 @@ func (r *run) checkAgentChoice(remembered dev.Remembered) error {
 }
 
 // planSandbox sets r.plan from the project's flags and this run's.
-func (r *run) planSandbox(remembered dev.Remembered, flags dev.Sandbox) (err error) {
+func (r *run) planSandbox(remembered devproject.Remembered, flags devproject.Sandbox) (err error) {
 	cfg := sandbox.Config{
 		Sandbox: remembered.Existing().Plus(flags), SparePorts: remembered.Minus(flags).Publish, Project: r.place.Dir, WorkDir: r.place.Dir,
 		Cluster: []string{caller.Absolute(r.who.DevDir), dev.DefaultDir(), filepath.Dir(strings.TrimPrefix(r.who.WorkloadAPI(), "unix://"))},
@@ -83,7 +84,7 @@ func (r *run) planSandbox(remembered dev.Remembered, flags dev.Sandbox) (err err
 }
 
 // explain says where a remembered sandbox comes from, and which of its flags do not apply.
-func (r *run) explain(s dev.Remembered) {
+func (r *run) explain(s devproject.Remembered) {
 	if s.Owner.Path() != s.Root {
 		r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", s.Owner.Agent, hexrv1.Printable(s.Owner.Dir))
 	}

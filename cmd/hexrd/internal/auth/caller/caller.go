@@ -16,6 +16,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
@@ -107,7 +108,7 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 }
 
 // devAdvice says how to give the command an identity of its class in the dev cluster. It starts no cluster.
-func (cfg Config) devAdvice(ctx context.Context, here dev.Projects) (string, error) {
+func (cfg Config) devAdvice(ctx context.Context, here devproject.Projects) (string, error) {
 	call := projectCall{agent: DirectoryAgent(), Secret: cfg.Secret}
 	if len(here) > 0 {
 		call.agent = here[0].Agent
@@ -175,8 +176,8 @@ func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
 // FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
 func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
-	if dev.InSandbox() {
-		return nil, exit.WrongUsage(dev.ErrInSandbox)
+	if devproject.InSandbox() {
+		return nil, exit.WrongUsage(devproject.ErrInSandbox)
 	}
 	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
 	defer cancel()

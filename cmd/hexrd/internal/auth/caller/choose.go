@@ -16,13 +16,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 )
 
 // isChosen reports whether the caller's SVID is decided. hexrd's own Workload APIs list SVIDs in the user's order, while
 // SPIRE's order differs from pod to pod.
 func (c Caller) isChosen() bool {
-	return c.WorkloadAPI() == "" || !c.id.IsZero() || c.DevDir != "" || dev.InSandbox() || sharedSocket.MatchString(c.WorkloadAPI())
+	return c.WorkloadAPI() == "" || !c.id.IsZero() || c.DevDir != "" || devproject.InSandbox() || sharedSocket.MatchString(c.WorkloadAPI())
 }
 
 // Choose returns the caller with one of its Workload API's SVIDs, which it keeps if their order changes. Dial and Token

@@ -14,32 +14,33 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // Workplace decides which agent of the dev cluster the working directory has.
 type Workplace struct {
 	Dir      string // without symbolic links; empty if it was removed
-	Projects dev.Projects
+	Projects devproject.Projects
 	Control  *dev.Control // nil until a command needs the cluster
 }
 
 // LoadWorkplace reads the projects. It starts no cluster.
 func LoadWorkplace() (w Workplace, err error) {
 	w.Dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
-	w.Projects, err = dev.LoadProjects(DevDir())
+	w.Projects, err = devproject.Load(DevDir())
 	return w, err
 }
 
 // Nearest returns the projects that apply in the working directory.
-func (w Workplace) Nearest() dev.Projects { return w.Projects.Nearest(w.Dir) }
+func (w Workplace) Nearest() devproject.Projects { return w.Projects.Nearest(w.Dir) }
 
 // NamedAfterDirectory is DefaultAgent's usual reason in a directory without a project.
 const NamedAfterDirectory = "named after this directory"
 
 // DefaultAgent returns the agent for a command that names none, and why. It is the first of projects, or else the
 // directory's own.
-func (w Workplace) DefaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
+func (w Workplace) DefaultAgent(ctx context.Context, projects devproject.Projects) (agent, why string, err error) {
 	agent = DirectoryAgent()
 	owner, claimed := w.Projects.Owner(agent)
 	if !claimed {
@@ -64,12 +65,12 @@ func (w Workplace) DefaultAgent(ctx context.Context, projects dev.Projects) (age
 
 // HasSecrets reports whether an agent has any secret, even a deleted one.
 func (w Workplace) HasSecrets(ctx context.Context, agent string) (bool, error) {
-	all, err := w.Secrets(ctx, dev.Project{Agent: agent})
+	all, err := w.Secrets(ctx, devproject.Project{Agent: agent})
 	return len(all) > 0, err
 }
 
 // Secrets lists those of the projects' agents. It asks as an operator, so that an agent's audit rows show only what the agent did.
-func (w Workplace) Secrets(ctx context.Context, projects ...dev.Project) (all []*hexrv1.SecretInfo, _ error) {
+func (w Workplace) Secrets(ctx context.Context, projects ...devproject.Project) (all []*hexrv1.SecretInfo, _ error) {
 	c, err := w.Control.Client(ctx, projectOperator)
 	if err != nil {
 		return nil, err
@@ -90,13 +91,13 @@ func (w Workplace) Secrets(ctx context.Context, projects ...dev.Project) (all []
 }
 
 // Hidden is Secrets for the hidden keys that are not deleted.
-func (w Workplace) Hidden(ctx context.Context, projects ...dev.Project) ([]*hexrv1.SecretInfo, error) {
+func (w Workplace) Hidden(ctx context.Context, projects ...devproject.Project) ([]*hexrv1.SecretInfo, error) {
 	all, err := w.Secrets(ctx, projects...)
 	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil }), err
 }
 
 // HiddenKeys is Workplace.Hidden, and starts the dev cluster if necessary.
-func HiddenKeys(ctx context.Context, cfg Config, projects ...dev.Project) ([]*hexrv1.SecretInfo, error) {
+func HiddenKeys(ctx context.Context, cfg Config, projects ...devproject.Project) ([]*hexrv1.SecretInfo, error) {
 	control, err := cfg.FindOrStart(ctx, DevDir())
 	if err != nil {
 		return nil, err

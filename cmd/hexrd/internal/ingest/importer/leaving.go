@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
@@ -18,7 +18,7 @@ import (
 
 // LocateKeys returns lines that say which saved original has the newest value of each of a project's hidden keys. After the project's
 // own copies it searches all others, since the keys may have been imported before a move, or in another worktree.
-func LocateKeys(devDir string, p dev.Project, hidden []*hexrv1.SecretInfo) (lines []string) {
+func LocateKeys(devDir string, p devproject.Project, hidden []*hexrv1.SecretInfo) (lines []string) {
 	left := slices.Clone(hidden)
 	for _, saved := range slices.Concat(originals.Of(p.Path()), originals.All()) {
 		if len(left) == 0 {
@@ -69,7 +69,7 @@ func (p planner) adviseOnPlaceholders() {
 	names := p.placeholders()
 	hidden := slices.DeleteFunc(hiddenOf(p.kept), func(key *hexrv1.SecretInfo) bool { return !slices.Contains(names, key.GetPath()) })
 	p.say("the placeholders stay, because hexrd never shows a hidden key. To run without hexrd, paste the keys over them")
-	for _, line := range LocateKeys(p.Dir, dev.Project{Dir: p.Project, Agent: p.agent()}, hidden) {
+	for _, line := range LocateKeys(p.Dir, devproject.Project{Dir: p.Project, Agent: p.agent()}, hidden) {
 		p.say("%s", line)
 	}
 	if len(p.env.Commented()) > 0 {

@@ -7,16 +7,16 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // A gateway's URL is stored, and outlives its line in a rewritten file. A key that is pasted later may be for another server.
 
 // LostServers returns the stored variables that would lead a file's changed key to a gateway, although no file of the project has them.
-func LostServers(key dotenv.Variable, stored calls.Stored, project dev.Project, devDir string) (lost []string) {
+func LostServers(key dotenv.Variable, stored calls.Stored, project devproject.Project, devDir string) (lost []string) {
 	service := serviceOf(key.Name, nil).In(key.Name)
 	for _, name := range service.ServerVariables() {
 		only := map[string]string{name: stored.Plain[name]}
@@ -50,7 +50,7 @@ func isChanged(key dotenv.Variable, stored calls.Stored, devDir string) bool {
 }
 
 // isInFiles reports whether one of a project's files gives a variable a value, or has a line for it that a rewrite commented out.
-func isInFiles(name string, project dev.Project) bool {
+func isInFiles(name string, project devproject.Project) bool {
 	var env dotenv.Env
 	return slices.ContainsFunc(slices.Concat(project.Files, project.Rewritten), func(file string) bool {
 		text, _ := textfile.ReadRegular(filepath.Join(project.Path(), file)) // it may be gone
@@ -64,7 +64,7 @@ func (p planner) checkLostServers() error {
 	if len(p.Rewritten) == 0 {
 		return nil
 	}
-	projects, err := dev.LoadProjects(p.Dir)
+	projects, err := devproject.Load(p.Dir)
 	project, _ := projects.At(p.Project).Of(p.agent())
 	if err != nil || len(project.Files) == 0 { // a first file has lost nothing
 		return err

@@ -9,16 +9,16 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // Provisioning is an import by a provisioner of any cluster: `hexrd import --hide`.
 type Provisioning struct {
 	Client *client.Client
 	Scope  string
-	DevDir string        // empty: this is another cluster
-	Proxy  dev.ProxyMode // how the program runs
+	DevDir string               // empty: this is another cluster
+	Proxy  devproject.ProxyMode // how the program runs
 	DryRun bool
 	Log    io.Writer
 

@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // Options are what a command line says.
@@ -101,7 +101,7 @@ func proxyFlag() string {
 	if w, err := caller.LoadWorkplace(); err == nil && len(w.Nearest()) > 0 && !w.Nearest()[0].Implicit {
 		return w.Nearest()[0].ProxyMode().WithProxy().Flag()
 	}
-	return dev.ProxyOnly.Flag()
+	return devproject.ProxyOnly.Flag()
 }
 
 func hasPlaceholder(vars map[string]string) bool {

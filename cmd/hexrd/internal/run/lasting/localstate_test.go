@@ -5,12 +5,13 @@ import (
 	"os"
 	"testing"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 func TestTheTableKnowsTheFilesForContainers(t *testing.T) {
-	root, p := t.TempDir(), dev.Project{Dir: "/shop", Agent: "dev/shop"}
+	root, p := t.TempDir(), devproject.Project{Dir: "/shop", Agent: "dev/shop"}
 	t.Setenv("XDG_STATE_HOME", root)
 	t.Setenv(dev.DirEnv, "")
 	dir, vars := dirOf(p, true), map[string]string{"A": "1", "B": "2"}

@@ -14,13 +14,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -84,7 +84,7 @@ func (f *front) containerVariables(e program.Env) map[string]string {
 			vars[name] = strings.ReplaceAll(value, f.dir.Public(), MountPoint)
 		}
 	}
-	if f.Proxy == dev.ProxyOnly {
+	if f.Proxy == devproject.ProxyOnly {
 		maps.Copy(vars, baseURLsOfKeys(e.Vars))
 	}
 	direct := "127.0.0.1,localhost," + BridgeHost

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -33,9 +33,9 @@ func TestAProgramThatChecksTheHostGetsTheRealURL(t *testing.T) {
 	openai, _ := presets.Of("OPENAI_API_KEY")
 	for _, c := range []struct {
 		program string
-		proxy   dev.ProxyMode
+		proxy   devproject.ProxyMode
 		want    string
-	}{{"crewai", dev.ProxyOn, "https://api.openai.com/v1"}, {"crewai", dev.ProxyOff, front}, {"crewai", dev.ProxyOnly, ""}, {"java", dev.ProxyOn, front}} {
+	}{{"crewai", devproject.ProxyOn, "https://api.openai.com/v1"}, {"crewai", devproject.ProxyOff, front}, {"crewai", devproject.ProxyOnly, ""}, {"java", devproject.ProxyOn, front}} {
 		p := placeholders{front: newTestFront(t, nil, io.Discard)}
 		p.bases = baseURLs{{"openai", "api.openai.com"}: {Key: "KEY"}}
 		p.opts.Command, p.opts.Proxy = []string{c.program}, c.proxy
@@ -49,10 +49,10 @@ func TestProductionWarnsOfNamedKeysThatNeedTheProxy(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		named, warns bool
-		proxy        dev.ProxyMode
+		proxy        devproject.ProxyMode
 	}{
 		{name: "TAVILY_API_KEY", named: true, warns: true},
-		{name: "TAVILY_API_KEY", named: true, proxy: dev.ProxyOn},
+		{name: "TAVILY_API_KEY", named: true, proxy: devproject.ProxyOn},
 		{name: "TAVILY_API_KEY"},
 		{name: "GROQ_API_KEY", named: true},
 	} {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -43,7 +43,7 @@ func (f *front) preferProxy() (refused []string) {
 	}
 	if !f.opts.Proxy.Proxies() {
 		f.Say("using --proxy, which %s needs to reach the broker", name)
-		f.opts.Proxy = dev.ProxyOn
+		f.opts.Proxy = devproject.ProxyOn
 	}
 	if slices.Contains(service.Base.RefusedBy, name) {
 		return service.Base.Variables

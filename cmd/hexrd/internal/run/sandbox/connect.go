@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
@@ -42,7 +43,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	}
 	p.Dir = e.Dir
 	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
-	p.Links[dev.SandboxLink] = e.Dir
+	p.Links[devproject.SandboxLink] = e.Dir
 	if err := cmp.Or(p.protectHooks(ctx), p.keepWorktrees()); err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func (p *Plan) summarize(e program.Endpoints) {
 
 // Environment returns hexrd's own variables with a few of the shell's.
 func (p *Plan) Environment(shell environ.List, own map[string]string) environ.List {
-	fixed := map[string]string{"HOME": p.Home, "PWD": p.WorkDir, dev.SandboxEnv: "1"}
+	fixed := map[string]string{"HOME": p.Home, "PWD": p.WorkDir, devproject.SandboxEnv: "1"}
 	if p.Workload != "" {
 		fixed[client.SocketEnv], fixed[client.CAFileEnv] = "unix://"+filepath.Join(p.Dir, workloadSocket), p.bundle()
 	}

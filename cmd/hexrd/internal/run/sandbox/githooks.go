@@ -10,13 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 const gitTimeout = 5 * time.Second
 
 // hooksOf returns the directory from which git runs a worktree's hooks. Only git knows all the files that can set core.hooksPath.
-func hooksOf(ctx context.Context, w dev.Worktree) string {
+func hooksOf(ctx context.Context, w devproject.Worktree) string {
 	out, err := exec.CommandContext(ctx, systemProgram("git"), "-C", w.Root, "config", "--type=path", "core.hooksPath").Output()
 	dir := strings.TrimSuffix(string(out), "\n")
 	if err != nil || dir == "" {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -63,7 +64,7 @@ func (p *Plan) showing(path string) (_ Mount, visible bool) {
 	return Mount{}, false
 }
 
-func (p *Plan) planMounts(flags dev.Sandbox, privateHome string) error {
+func (p *Plan) planMounts(flags devproject.Sandbox, privateHome string) error {
 	writable := []string{p.Project, privateHome}
 	for _, path := range flags.Write {
 		writable = append(writable, dev.RealPath(path))

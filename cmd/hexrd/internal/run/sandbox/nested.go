@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 const (
@@ -21,7 +21,7 @@ type Outer struct {
 	Nodes         []string
 	Workload      string // the Workload API, as a URL
 	Broker, Proxy string // a socket, and the front's URL
-	Mode          dev.ProxyMode
+	Mode          devproject.ProxyMode
 }
 
 // offerNestedRuns is only for a sandbox that has an identity.
@@ -36,7 +36,7 @@ func (p *Plan) offerNestedRuns(e program.Endpoints, nodes []string) error {
 
 // FindOuter returns the sandbox around this process, or false if there is none with an identity.
 func FindOuter() (o Outer, found bool) {
-	text, err := os.ReadFile(dev.SandboxLink + "/" + outerFile)
+	text, err := os.ReadFile(devproject.SandboxLink + "/" + outerFile)
 	found = err == nil && json.Unmarshal(text, &o) == nil
 	return o, found
 }

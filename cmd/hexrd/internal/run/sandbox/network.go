@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
@@ -38,7 +38,7 @@ func parseService(text string) (host, port string, _ error) {
 	return host, strconv.FormatUint(number, 10), nil
 }
 
-func (p *Plan) planPorts(flags dev.Sandbox) error {
+func (p *Plan) planPorts(flags devproject.Sandbox) error {
 	for i, text := range flags.Reach {
 		switch host, port, err := parseService(text); {
 		case err != nil: // it may be a URL with a password
@@ -98,7 +98,7 @@ func flagValues(services []string) (values []string) {
 // NormalHosts checks values of --reach, and gives each service one spelling.
 func NormalHosts(reach []string) ([]string, error) {
 	var p Plan
-	err := p.planPorts(dev.Sandbox{Reach: reach})
+	err := p.planPorts(devproject.Sandbox{Reach: reach})
 	return flagValues(slices.Concat(p.Reach, p.Outbound)), err
 }
 

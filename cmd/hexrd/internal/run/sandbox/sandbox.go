@@ -18,13 +18,14 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // Config describes a sandbox. Its paths are absolute.
 type Config struct {
-	dev.Sandbox
+	devproject.Sandbox
 	Project, WorkDir string   // without symbolic links
 	Cluster          []string // the directories with the dev cluster's files and sockets
 	Imported         []string // files with keys

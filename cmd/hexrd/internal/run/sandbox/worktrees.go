@@ -10,18 +10,19 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // worktree returns the one that git uses in the project, or the zero Worktree.
-func (p *Plan) worktree() dev.Worktree {
-	return append(dev.WorktreesAround(p.Project), dev.Worktree{})[0]
+func (p *Plan) worktree() devproject.Worktree {
+	return append(devproject.WorktreesAround(p.Project), devproject.Worktree{})[0]
 }
 
 // withRepository makes the flags mean the same in every worktree: its repository is visible with it, and --write .git allows commits.
-func (p *Plan) withRepository(flags dev.Sandbox) dev.Sandbox {
+func (p *Plan) withRepository(flags devproject.Sandbox) devproject.Sandbox {
 	w := p.worktree()
 	if !w.Verified || w.GitDir == w.Common || within(w.Common, w.Root) { // a bare repository may contain all its worktrees
 		return flags
@@ -75,11 +76,11 @@ func (p *Plan) argument(path string) string {
 }
 
 // worktrees returns those around the working directory and the writable paths, and the others of their repositories.
-func (p *Plan) worktrees() (all []dev.Worktree) {
-	around := dev.WorktreesAround(p.WorkDir)
+func (p *Plan) worktrees() (all []devproject.Worktree) {
+	around := devproject.WorktreesAround(p.WorkDir)
 	for _, m := range p.Mounts {
 		if m.Chosen && m.Writable {
-			around = append(around, dev.WorktreesAround(m.Source)...)
+			around = append(around, devproject.WorktreesAround(m.Source)...)
 		}
 	}
 	for _, w := range around {

@@ -1,10 +1,11 @@
-package dev
+package devproject
 
 import (
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -34,16 +35,16 @@ func worktreeAt(root string) (_ Worktree, found bool) {
 		return Worktree{}, false
 	}
 	if info.IsDir() {
-		dir := RealPath(dotGit)
+		dir := dev.RealPath(dotGit)
 		return Worktree{Root: root, GitDir: dir, Common: dir, Verified: dir == dotGit}, true
 	}
 	dir := readPointer(dotGit, "gitdir: ")
 	if filepath.Base(filepath.Dir(dir)) != "worktrees" { // a submodule
-		return Worktree{Root: root, GitDir: RealPath(dir), Common: RealPath(dir)}, dir != ""
+		return Worktree{Root: root, GitDir: dev.RealPath(dir), Common: dev.RealPath(dir)}, dir != ""
 	}
-	w := Worktree{Root: root, Common: RealPath(filepath.Dir(filepath.Dir(dir)))}
+	w := Worktree{Root: root, Common: dev.RealPath(filepath.Dir(filepath.Dir(dir)))}
 	w.GitDir = filepath.Join(w.Common, "worktrees", filepath.Base(dir))
-	w.Verified = exists(filepath.Join(w.Common, "HEAD")) && RealPath(readPointer(filepath.Join(w.GitDir, "gitdir"), "")) == dotGit
+	w.Verified = exists(filepath.Join(w.Common, "HEAD")) && dev.RealPath(readPointer(filepath.Join(w.GitDir, "gitdir"), "")) == dotGit
 	return w, true
 }
 
