@@ -39,6 +39,7 @@ const oneWarning = `hexrd: [^:]*(:\d+[^:]*)? `
 var inBoth = []scenario{
 	{"bound hosts", "PROBE plain asynchronous", nil, "front front"},
 	{"other connections", "PROBE other_port other_host certificate", nil, "service service service"},
+	{"other protocols", "PROBE only_http2 not_http", nil, "front service"},
 	{"all hosts", "PROBE plain other_port", func(s *stage) { s.proxy.Services = []string{"*:" + s.port} }, "front service"},
 	{"turned off", "PROBE plain", func(s *stage) { s.env[Env] = Off }, "service"},
 	{"the run has exited", "PROBE plain asynchronous untrusted", func(s *stage) { s.stopFront() }, oneWarning + "service service unverified"},
@@ -52,7 +53,6 @@ func TestPython(t *testing.T) {
 	script := func(text string) func(*stage) { return func(s *stage) { s.write("main.py", text) } }
 	const runProbe = "; import os, runpy; runpy.run_path(os.environ['PROBE'])"
 	play(t, cmp.Or(os.Getenv("HEXRD_TEST_PYTHONS"), "python3"), "probe.py", []scenario{
-		{"only HTTP/2", "PROBE only_http2", nil, "service"},
 		{"wrapped before it connects", "PROBE wrapped_first", nil, "front"},
 		{"imports nothing early", "-S main.py", script("import sys\ntry: import sitecustomize\nexcept ImportError: pass\n" + lazy), `\[\] True`},
 		{"the user's sitecustomize", "main.py plain", func(s *stage) {
@@ -73,7 +73,6 @@ func TestNode(t *testing.T) {
 		return func(s *stage) { s.env[nodeEnv] = "--require " + s.write("first.cjs", text) }
 	}
 	play(t, cmp.Or(os.Getenv("HEXRD_TEST_NODES"), "node"), "probe.mjs", []scenario{
-		{"other protocols", "PROBE only_http2 not_http", nil, "front service"},
 		{"other arguments", "PROBE positional context", nil, "front service"},
 		{"the user's --require", "PROBE plain", preload("console.log('ran')"), "ran front"},
 		{"a script with --permission", "PROBE permission", nil, "service"},

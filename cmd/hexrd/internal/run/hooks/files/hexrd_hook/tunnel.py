@@ -19,8 +19,8 @@ FRONT = (_socket.gethostbyname(_front_host) if _front_host else "127.0.0.1", int
 TIMEOUT = 30.0  # seconds; under `hexrd hide`, the front tries the host before it replies
 MAX_REPLY = 4096
 
-# The attributes that the hook sets on a context. The front can neither present a client's certificate nor speak HTTP/2.
-HAS_CERTIFICATE, LACKS_HTTP1, _TRUSTS_FRONT = "_hexrd_has_certificate", "_hexrd_lacks_http1", "_hexrd_trusts_front"
+# The attributes that the hook sets on a context. The front can neither present a client's certificate nor speak anything but HTTP.
+HAS_CERTIFICATE, LACKS_HTTP, _TRUSTS_FRONT = "_hexrd_has_certificate", "_hexrd_lacks_http", "_hexrd_trusts_front"
 
 
 def _candidate(context: object, hostname: object) -> str:
@@ -28,7 +28,7 @@ def _candidate(context: object, hostname: object) -> str:
     context = getattr(context, "_ctx", context)  # truststore's contexts delegate to another
     if isinstance(hostname, bytes):
         hostname = hostname.decode("latin-1")
-    if not isinstance(hostname, str) or getattr(context, HAS_CERTIFICATE, False) or getattr(context, LACKS_HTTP1, False):
+    if not isinstance(hostname, str) or getattr(context, HAS_CERTIFICATE, False) or getattr(context, LACKS_HTTP, False):
         return ""
     host = hostname.lower()
     is_name = "." in host and host[-1].isalpha() and set(host) <= set("abcdefghijklmnopqrstuvwxyz0123456789.-_")
