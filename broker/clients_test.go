@@ -54,7 +54,7 @@ func testOAuthToken(t *testing.T, s *stage) {
 		{"api.anthropic.com", key, "Authorization", "X-Api-Key"},
 		{"api.other.com", token, "Authorization", "X-Api-Key"},
 	} {
-		s.put(t, "claude", c.value, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("x-api-key", c.host, "")}})
+		s.put(t, "claude", c.value, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("x-api-key", c.host, "/v1")}})
 		r := bare(t, s.base+"/"+c.host+"/v1/models")
 		r.Header.Set(c.sent, before[c.sent]+Placeholder("claude"))
 		got := send(t, r)

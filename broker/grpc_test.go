@@ -24,6 +24,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 const (
@@ -122,6 +123,27 @@ func TestGRPCConversation(t *testing.T) {
 			if got := status.Convert(stream.RecvMsg(&heard)); got.Code() != codes.Aborted || got.Message() != farewell {
 				t.Errorf("with %s, after %d messages: %.200s", key, len(words), got)
 			}
+		}
+	}
+}
+
+// net/http would allow 250.
+func TestGRPCManyOpenStreams(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	s := newStage(t)
+	conn := s.dialGRPC(t, s.serveGRPC(t, func(stream grpc.ServerStream) error {
+		_ = stream.SendMsg(wrapperspb.String("hello"))
+		<-stream.Context().Done()
+		return nil
+	}))
+	for i := range 260 {
+		stream, err := conn.NewStream(withBearer(t, "a-readable-key"), &grpc.StreamDesc{ServerStreams: true}, grpcMethod)
+		if err == nil {
+			err = stream.RecvMsg(new(wrapperspb.StringValue))
+		}
+		if err != nil {
+			t.Fatalf("stream %d: %v", i, err)
 		}
 	}
 }

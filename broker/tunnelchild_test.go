@@ -21,6 +21,7 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	tunnels.ServicesOf = map[string][]string{"api-keys/openai": {"api.openai.com:443"}, "OTHER": {"api.openai.com:443"}}
 	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
 	call := func(password string) reply {
 		return sendBy(t, proxyClient(t, tunnels, address, password), request(t, "GET", url, ""))
@@ -33,7 +34,6 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 	}
 	for what, password := range map[string]string{
 		"another key":            without,
-		"no key":                 narrowed("KEY", ""),
 		"a role's key":           narrowed("KEY", placeholder+"~~tag"),
 		"the parent withheld it": narrowed(both, other),
 		"the parent lacked it":   narrowed(without, placeholder),
@@ -46,6 +46,7 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 		"another run":    narrowed("OLD", placeholder),
 		"a removed list": parts[0] + "." + parts[2],
 		"a changed list": parts[0] + "." + parts[0] + "." + parts[2],
+		"no key":         narrowed("KEY", ""),
 		"only the MAC":   parts[2],
 		"no MAC":         parts[0] + ".",
 		"no hex":         "x." + signList("KEY", "x"),
@@ -56,4 +57,14 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 		}
 	}
 	s.refused(t, "as a base URL's key", sendBy(t, http.DefaultClient, request(t, "GET", address+"/"+both+"/api.openai.com/v1/models", "")), "WRONG_KEY")
+}
+
+func FuzzVerifyChild(f *testing.F) {
+	f.Add(narrowed(narrowed("OLD", placeholder), placeholder))
+	f.Add(strings.Repeat(".", maxLists+2))
+	f.Fuzz(func(t *testing.T, password string) {
+		if _, ok := verifyChild("KEY", password); ok && password != "KEY" {
+			t.Errorf("accepted %q", password)
+		}
+	})
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// maxStreams bounds the calls in one tunnel. It is above a broker's limit for a user, whose refusal says more than a client's silent wait.
+const maxStreams = 4096
+
 // withHTTP2 offers HTTP/2 to a client that offers no HTTP/1.1, as gRPC's do. All others get HTTP/1.1, which also carries WebSockets.
 func withHTTP2(config *tls.Config) *tls.Config {
 	h2 := config.Clone()

@@ -37,7 +37,7 @@ def test_the_key_arrives(sh: Shell, parent: str) -> None:
     httpx = "python -c 'import httpx, client; print(httpx.get(client.URL, headers=client.headers()).text)'"
     for child in httpx, "python client.py stdlib", "node client.mjs agent", "$HOOKS/oldest/bin/node client.mjs fetch":
         assert sh(f"{RUN} {parent} GITHUB_TOKEN {child} 2>&1").splitlines()[1:] == ["ann"]
-    assert sh(f"{RUN} {parent} GITHUB_TOKEN,HTTPS_PROXY node client.mjs agent") == "ann\n"
+    assert sh(f"{RUN} {parent} GITHUB_TOKEN,HTTPS_PROXY node client.mjs fetch") == "ann\n"
 
 
 @pytest.mark.parametrize("loop", ["asyncio", "uvloop"])
@@ -53,11 +53,23 @@ def test_a_native_child_needs_the_ca_file(sh: Shell) -> None:
 
 
 def test_a_child_can_use_only_its_own_keys(sh: Shell, parent: str) -> None:
-    hide_openai(sh)
-    guess, both = "env GITHUB_TOKEN=hexr~GITHUB_TOKEN python client.py stdlib", "GITHUB_TOKEN,OPENAI_API_KEY"
-    assert "only the keys that its parent passed" in sh(f"{RUN} {parent} OPENAI_API_KEY {guess}")
-    assert "only the keys that its parent passed" in sh(f"{RUN} {parent} {both} {parent} OPENAI_API_KEY {guess}")
+    sh(f"printf {REAL}bob | hexrd put OTHER --broker custom --to https://api.github.com")
+    guess, both = "env GITHUB_TOKEN=hexr~GITHUB_TOKEN python client.py stdlib", "GITHUB_TOKEN,OTHER"
+    assert "only the keys that its parent passed" in sh(f"{RUN} {parent} OTHER {guess}")
+    assert "only the keys that its parent passed" in sh(f"{RUN} {parent} {both} {parent} OTHER {guess}")
     assert sh(f"{RUN} {parent} {both} {parent} GITHUB_TOKEN {guess}") == "ann\n"
+
+
+def test_a_child_sees_the_real_certificate_of_another_keys_host(sh: Shell) -> None:
+    hide_openai(sh)
+    assert sh(f"{RUN} python parent.py OPENAI_API_KEY {CURL} --cacert $HOME/tls.pem -u hexr~GITHUB_TOKEN:") == "nobody"
+
+
+def test_a_preloaded_compiler_loads_the_main_script(sh: Shell, parent: str) -> None:
+    """That is how ts-node works."""
+    (sh.directory / "compiler.cjs").write_text("require.extensions['.src'] = require.extensions['.js']")
+    (sh.directory / "main.src").write_text("import('./client.mjs')")
+    assert sh(f"{RUN} {parent} GITHUB_TOKEN node -r ./compiler.cjs main.src agent") == "ann\n"
 
 
 def test_a_placeholder_in_the_command_needs_its_lead(sh: Shell, parent: str) -> None:

@@ -29,3 +29,13 @@ def test_older_mocks(sh: Shell, package: str) -> None:
 def test_the_warning_has_a_remedy(sh: Shell, run: str) -> None:
     (remedy,) = re.findall("a mock may miss.*`(.*)`", sh(f"{run} --proxy=only -- node mocks.mjs msw 2>&1"))
     assert sh(f"{run} --proxy=only -- {remedy} node mocks.mjs msw").split()[:CLIENTS] == ["mock"] * CLIENTS
+
+
+@pytest.mark.parametrize("node", ["$HOOKS/oldest/bin/node", "node"])
+def test_an_axios_that_sends_no_connect(sh: Shell, node: str) -> None:
+    _fetch, *others = sh(f"hexrd run --proxy=only -- {node} mocks.mjs nock13 axios1.15").split()  # nock 13 never mocks fetch
+    assert others == AS_WITHOUT_HEXRD[1:]
+
+
+def test_a_mock_that_loads_before_the_hook_gets_a_warning(sh: Shell) -> None:
+    assert "a mock may miss" in sh("NODE_OPTIONS='--require nock' hexrd run --proxy=only -- node -e 1 2>&1")

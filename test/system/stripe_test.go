@@ -78,5 +78,6 @@ func TestPutChangesTheModeOfAStripeKey(t *testing.T) {
 		{"file", `echo $name=$test >.env; hexrd run --import .env --proxy=only --rewrite true; sed s/_test_/_live_/ .env >want
 			echo $live | hexrd put $name; echo $name=$(show) | cmp - want; hexrd run --import .env true; cmp .env want; charge '$STRIPE_API_KEY'`,
 			"differs from what hexrd sets.*got Bearer sk_live\n$"},
+		{"file", "echo $test | hexrd put $name; hexrd run --import .env true 2>said; grep rewrote said; ! grep 'real keys' said", "rewrote"},
 	})
 }

@@ -24,6 +24,8 @@ func TestChangedKeyDoesNotGoToALostGateway(t *testing.T) {
 		{"readable", gateway + paste + "overriding" + show, alone},
 		{"readable", "cp .env pasted; echo OPENAI_BASE_URL= >>.env; hexrd run sh -c" + show + "; mv pasted .env", `\[ \]\n$`},
 		{"readable", follow + "overriding" + show, public},
+		{"leaving", gateway + paste + "! hexrd run --import .env --rewrite=false true", "which the file lacks"},
+		{"leaving", "cp .env .env.local; ! hexrd run --import .env.local true", "which the file lacks"},
 		{"keyless", `write "OPENAI_API_KEY=\nOPENAI_BASE_URL=http://localhost:11434/v1"; rewrite --proxy=only` + paste + follow + "overriding" + show, public},
 		{"gitlab", `write "GITLAB_TOKEN=old$key\nGITLAB_URL=https://a.test"; rewrite --proxy=only --allow-host a.test; write GITLAB_TOKEN=$key; ` +
 			follow + "! hexrd run printenv GITLAB_URL", "Nothing was imported.*GITLAB_TOKEN +https://gitlab.com"},

@@ -1,9 +1,9 @@
-// Usage: mocks.mjs PACKAGE. Prints who answers each client while the package mocks its URL, mocks another, and has stopped.
+// Usage: mocks.mjs PACKAGE [AXIOS]. Prints who answers each client while the package mocks its URL, mocks another, and has stopped.
 import { once } from 'node:events';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
-import axios from 'axios';
 
+const { default: axios } = await import(process.argv[3] ?? 'axios');
 const name = process.argv[2];
 const origin = 'https://api.github.com';
 const headers = { Authorization: `Bearer ${process.env.GITHUB_TOKEN}` };

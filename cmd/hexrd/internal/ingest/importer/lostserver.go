@@ -61,12 +61,13 @@ func isInFiles(name string, project devproject.Project) bool {
 
 // checkLostServers refuses a key with LostServers, unless this import replaces them.
 func (p planner) checkLostServers() error {
-	if len(p.Rewritten) == 0 {
+	if !p.inDev() {
 		return nil
 	}
 	projects, err := devproject.Load(p.Dir)
 	project, _ := projects.At(p.Project).Of(p.agent())
-	if err != nil || len(project.Files) == 0 { // a first file has lost nothing
+	keepsFiles := len(p.Rewritten) > 0 || len(project.Rewritten) > 0
+	if err != nil || !keepsFiles || len(project.Files) == 0 { // a first file has lost nothing
 		return err
 	}
 	isImported := func(name string) bool {

@@ -3,7 +3,6 @@ package program
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -26,13 +25,12 @@ func (f *front) requireLeads(keys []*hexrv1.SecretInfo, vars map[string]string) 
 // commonValue returns the value that all roles have for a variable, or "". Placeholders that differ only in their keys' modes have
 // the rest in common.
 func commonValue(all []map[string]string, name string) string {
-	withoutMode := func(value string) string { return strings.TrimPrefix(value, presets.Mode(value)) }
 	common := all[0][name]
 	for _, vars := range all[1:] {
 		if vars[name] == common {
 			continue
 		}
-		if common = withoutMode(common); withoutMode(vars[name]) != common {
+		if common = presets.WithoutMode(common); presets.WithoutMode(vars[name]) != common {
 			return ""
 		}
 	}

@@ -52,6 +52,7 @@ func (f *front) openTunnels() (err error) {
 		return err
 	}
 	f.Tunnels.RequireLeads(f.leads, nil)
+	f.Tunnels.ServicesOf = f.roles.servicesByPath()
 	f.Tunnels.SameUser, f.Tunnels.Reaches = f.opts.Proxy.Proxies(), f.opts.Reaches
 	f.Tunnels.CAs = func() *x509.CertPool {
 		route, err := upstream.FromShell()
@@ -90,6 +91,16 @@ func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {
 			if t.GetPlace() != hexrv1.Place_POSTGRES {
 				services = append(services, hostPort(t))
 			}
+		}
+	}
+	return services
+}
+
+func (rs roles) servicesByPath() map[string][]string {
+	services := map[string][]string{}
+	for _, r := range rs {
+		for _, key := range r.secrets.brokered {
+			services[key.GetPath()] = append(services[key.GetPath()], boundServices([]*hexrv1.SecretInfo{key})...)
 		}
 	}
 	return services

@@ -66,7 +66,8 @@ def only_http2() -> bytes:
     context = pinned()
     context.set_alpn_protocols(["h2"])
     with socket.create_connection(BOUND, 60) as tcp, context.wrap_socket(tcp, server_hostname=HOST) as tls:
-        return b"HTTP/2.0 401" if "hexrd run" in str(tls.getpeercert()) and tls.selected_alpn_protocol() == "h2" else b"HTTP/1.1 200"
+        is_front = "hexrd run" in str(tls.getpeercert()) and tls.selected_alpn_protocol() == "h2"
+        return b"HTTP/2.0 401" if is_front else b"HTTP/1.1 200"
 
 
 def not_http() -> bytes:
