@@ -73,7 +73,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
 		"the cluster's disks are nearly full, and nothing was applied: destroy unused secrets, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"this secret is brokered, so programs cannot read it. Use the placeholder that `hexrd run` sets in the environment instead "+
+		"this secret is hidden, so programs cannot read it. Use the placeholder that `hexrd run` sets in the environment instead "+
 			"(Python's vault.provider finds it; for your own service, add --proxy=only --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"the secret's binding does not allow this request: `hexrd describe` shows the allowed hosts, paths and methods. Paths with `..`, `//`, `;` or `%25` never match"),
@@ -108,7 +108,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("no such secret in this scope: a write applies only to the scope it names, by default the agent's. " +
 		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
-		"this secret is at a brokered path but has no binding, so agents could read a rotated value: use `hexrd put`, which keeps it brokered"),
+		"this secret is at a hidden path but has no binding, so agents could read a rotated value: use `hexrd put`, which keeps it hidden"),
 	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.Aborted, "ROTATION_UNDER_WAY",
 		"another rotation of this secret is in progress: wait for it to finish, or for its lease to expire"),
 	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.Aborted, "ROTATION_LOST",
@@ -120,7 +120,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"the request is already answered, has expired, or is for another path or scope, so nothing was changed: see `hexrd request list`"),
 	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret already exists, and an approval cannot replace it: deny the request, or delete the secret first"),
 	fsmpb.Reason_REASON_HAS_SECRET: refusal.New(codes.Aborted, "HAS_SECRET",
-		"this identity already has a secret at that path: `hexrd describe` shows whether it is readable or brokered"),
+		"this identity already has a secret at that path: `hexrd describe` shows whether it is readable or hidden"),
 	fsmpb.Reason_REASON_TOO_MANY_REQUESTS: errQuota.With("too many open requests (20 per agent, 500 per tenant): wait until a provisioner answers some"),
 
 	fsmpb.Reason_REASON_HAS_CLUSTER: refusal.New(codes.Aborted, "HAS_CLUSTER",
@@ -171,7 +171,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_NO_VAULT_CLASS: refusal.New(codes.PermissionDenied, "WRONG_CLASS", "only agents and provisioners can use Vault tokens"),
 	fsmpb.Reason_REASON_TOKEN_CHAIN:    invalid("this token descends from too many other tokens to create another: log in again"),
 
-	fsmpb.Reason_REASON_BROKERED_OBJECT:   invalid("value: a brokered secret is a single value, not an object of fields. With a Vault client, write only the field `value`"),
+	fsmpb.Reason_REASON_BROKERED_OBJECT:   invalid("value: a hidden secret is a single value, not an object of fields. With a Vault client, write only the field `value`"),
 	fsmpb.Reason_REASON_NEEDS_PRIVATE_KEY: invalid("value: this secret's binding is for a GitHub App, so it needs the app's private key in PEM. " + rebind),
 	fsmpb.Reason_REASON_NEEDS_GRANT: invalid("value: this secret's binding is for an OAuth grant with a refresh token: run `hexrd connect` to get one. " +
 		"To replace only its client secret, use `hexrd put PATH --client-secret-file FILE`. " + rebind),

@@ -44,6 +44,6 @@ func howToBecome(classes []fsm.Class) string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return ". Use an ID of the form " + strings.Join(ids, " or ") + ". With hexrd's CA, run `hexrd cert issue ID --name DIR` in its directory, " +
+	return ". Use an ID of the form " + strings.Join(ids, " or ") + ". With hexrd's CA, run `hexrd cert issue ID --name DIR` beside ca.key, " +
 		"and add `--cert DIR/cert.pem --key DIR/key.pem` to your command. In a dev cluster, put `hexrd dev exec ID --` before it"
 }

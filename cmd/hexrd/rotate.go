@@ -29,6 +29,7 @@ func newRotateCommand() *cobra.Command {
 		Short: "Stage a new version of a secret, test it, and make it current",
 		Long: `Stage a new version of a secret, test it, and make it current. Until then, readers get the
 old version. Afterwards, the old version stays readable by number for the --grace period.
+hexrd itself does not change a password at its service.
 
 The new value is random (--bytes, or --length and --alphabet), or is read as for "hexrd put".
 --verify runs a command with the new value on its standard input. If the command fails, the

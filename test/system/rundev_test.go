@@ -153,7 +153,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "hidden, bound to"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy=only -- true"},
-		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
+		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the hidden new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run --proxy=false true", "only with --proxy"},
 		{"search", "$0 run --proxy=false --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},

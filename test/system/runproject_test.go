@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
@@ -100,5 +101,16 @@ func TestCommandsInAProject(t *testing.T) {
 		{"shop", "echo sk-wrong-1234567890 | hexrd put OPENAI_API_KEY; hexrd rollback OPENAI_API_KEY", "as provisioner\nOPENAI_API_KEY: version 2 restored as version 4"},
 		{"shop", "hexrd rollback DB; hexrd get DB", "as agent\nDB: version 2 restored.*\nb$"},
 		{"shop", "echo sk-open-1234567890 | hexrd put OPENAI_API_KEY --broker none; hexrd get OPENAI_API_KEY", "\nsk-open-1234567890$"},
+	})
+}
+
+func TestAdviceBeforeTheFirstImport(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	const refuse = "echo v | hexrd put K --scope writer 2>said || true; "
+	runRewriteSteps(t, []projectStep{
+		{"a", refuse + "$(grep -o 'hexrd run [^`]*' said); echo v | hexrd put K --scope writer", "dev/a/writer"},
+		{"b", refuse + "echo v | $(grep -o 'hexrd dev exec [^`]*' said) $0 put K --scope writer", "dev/b/writer"},
+		{"c", "echo v | hexrd run $0 put K; hexrd run --as acme/crew --import /dev/null true", "dev/c has secrets, so it stays"},
 	})
 }

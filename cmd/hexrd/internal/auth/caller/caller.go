@@ -114,9 +114,12 @@ func (cfg Config) devAdvice(ctx context.Context, here devproject.Projects) (stri
 		call.agent = here[0].Agent
 	}
 	id, err := call.identity(ctx, cfg.Class)
+	if namesOwnRole := call.reader() == call.agent+"/"+call.Scope; namesOwnRole && cfg.Class == Writer && !call.Provisioned {
+		id = call.reader() // outside a project, a provisioner cannot name a role without its agent
+	}
 	advice := "To use the dev cluster, put `hexrd dev exec " + shell.Word(id) + " --` before this command. "
 	if cfg.UsesProject {
-		advice = "For a project, change to its directory (`hexrd project list`). " + advice
+		advice = "For a project, change to its directory (`hexrd project list`), or create one here with `hexrd run --import /dev/null --proxy=only -- true`. " + advice
 	}
 	return advice, err
 }

@@ -17,7 +17,7 @@ const needBroker = "set " + environ.BrokerEnv + " to the socket of a broker on t
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
 func (a *Access) withoutBroker(ctx context.Context, proxy bool) error {
-	const refusal = "--proxy, and --env with a brokered key, need a broker: " + needBroker
+	const refusal = "--proxy, and --env with a hidden key, need a broker: " + needBroker
 	if r := a.roles[0]; !proxy && len(a.roles) == 1 && len(r.secrets.chosen) > 0 {
 		return exit.Usagef(refusal+"%s", r.offerReadable(ctx, slices.Sorted(maps.Values(r.secrets.chosen))[0]))
 	}
@@ -27,7 +27,7 @@ func (a *Access) withoutBroker(ctx context.Context, proxy bool) error {
 	keys := a.roles.brokered()
 	// A cloud role is of use without a broker too, since hexr_llm exchanges its tokens itself.
 	if i := slices.IndexFunc(keys, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
-		a.Say("the program can't use brokered keys such as %s: %s", keys[i].GetPath(), needBroker)
+		a.Say("the program can't use hidden keys such as %s: %s", keys[i].GetPath(), needBroker)
 	}
 	return nil
 }
