@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/hexrdev/hexrd/internal/duplex"
 )
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -47,3 +49,6 @@ func (c *earlyAnswerConn) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// CloseWrite is for a connection that has switched protocols.
+func (c *earlyAnswerConn) CloseWrite() error { return duplex.CloseWrite(c.Conn) }

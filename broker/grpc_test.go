@@ -127,6 +127,26 @@ func TestGRPCConversation(t *testing.T) {
 	}
 }
 
+func TestGRPCStatusDuringAnUpload(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	s := newStage(t)
+	conn := s.dialGRPC(t, s.serveGRPC(t, func(grpc.ServerStream) error { return status.Error(codes.Aborted, "enough") }))
+	chunk := wrapperspb.Bytes(make([]byte, 100_000))
+	for range 40 {
+		stream, err := conn.NewStream(withBearer(t, placeholder), &grpc.StreamDesc{ClientStreams: true}, grpcMethod)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for err == nil {
+			err = stream.SendMsg(chunk)
+		}
+		if err := stream.RecvMsg(new(wrapperspb.BytesValue)); status.Code(err) != codes.Aborted {
+			t.Fatal(err)
+		}
+	}
+}
+
 // net/http would allow 250.
 func TestGRPCManyOpenStreams(t *testing.T) {
 	testpace.Costly(t)
