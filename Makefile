@@ -165,8 +165,7 @@ test-release-clusters:
 	$(MAKE) test-compat-short
 
 test-release-clients:
-	$(MAKE) fuzz-short
-	$(MAKE) test-python-long
+	$(MAKE) test-newest-python
 	$(MAKE) test-ui
 	$(MAKE) test-tpm
 	$(MAKE) test-dotenv
@@ -177,7 +176,7 @@ test-release-clients:
 	$(MAKE) deploy-check
 
 # Files in test/ add to these.
-SLOW := wheels fuzz-http test-tlog test-race-long
+SLOW := wheels fuzz-short fuzz-http test-python-long test-tlog test-race-long
 
 .PHONY: test-slow
 test-slow: EXAMPLES = 20

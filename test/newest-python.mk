@@ -1,7 +1,5 @@
 NEWEST_PYTHON := 3.15
 
-SLOW += test-newest-python
-
 .PHONY: test-newest-python
 test-newest-python: $(TOOLS)/python$(NEWEST_PYTHON)/bin/python ## Run all of the SDK's tests on the newest Python
 	$(MAKE) test-python-all PYTHON=$< VENV=$(TOOLS)/venv$(NEWEST_PYTHON)
