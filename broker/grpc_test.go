@@ -266,9 +266,15 @@ func attackGRPC(t *testing.T, s *stage) {
 			t.Errorf("the service may compress with %q", accepted)
 		}
 		w.Header()["Content-Type"], w.Header()["Grpc-Encoding"] = []string{"application/grpc"}, []string{"gzip"}
+		w.Header()["Grpc-Status"] = r.URL.Query()["status"]
 		_, _ = io.WriteString(w, "\x01\x00\x00\x00\x01x")
 	})
 	if _, err := invoke(t, conn, grpcMethod, placeholder); !strings.Contains(status.Convert(err).Message(), errCompressedCall.Message) {
 		t.Errorf("a compressed response: %v", err)
+	}
+	r := request(t, "POST", s.base+"/api.openai.com"+grpcMethod+"?status=0", "")
+	r.Header.Set("Content-Type", "application/grpc")
+	if got := send(t, r); got.reason != "COMPRESSED" {
+		t.Errorf("a compressed body after a status: %d %q", got.status, got.body)
 	}
 }
