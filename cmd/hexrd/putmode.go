@@ -19,7 +19,7 @@ func putWithMode(ctx context.Context, cmd *cobra.Command, c *client.Client, path
 	}
 	before := inheritedBinding(ctx, c, path, o.Scope)
 	binding := targets.FollowMode(string(value), o.Binding, before)
-	if binding != o.Binding && o.Expected == nil { // a copy of before must not undo a concurrent put's binding
+	if binding != o.Binding && o.Expected == nil { // the copied binding must not replace that of a concurrent put
 		o.Expected = new(old.GetVersion())
 	}
 	o.Binding = binding
