@@ -16,7 +16,7 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-__version__ = "0.5.0"  # written by deploy/version.sh
+__version__ = "0.6.0"  # written by deploy/version.sh
 
 from . import _deprecated, _lazy
 from . import _startup as _startup  # it keeps what the environment says now
