@@ -160,10 +160,10 @@ and renews it automatically.`,
 	return cmd
 }
 
-// roleText shows people which tokens agents get.
-func roleText(role *hexrv1.CloudRole) string {
+// cloudRoleLine shows people which tokens agents get.
+func cloudRoleLine(role *hexrv1.CloudRole) string {
 	if role == nil {
-		return "none"
+		return ""
 	}
-	return fmt.Sprintf("%s for %s, settings %s", role.GetProvider(), role.GetAudience(), pairsText(role.GetSettings()))
+	return fmt.Sprintf("\nrole     %s for %s, settings %s", role.GetProvider(), role.GetAudience(), pairsText(role.GetSettings()))
 }

@@ -27,3 +27,12 @@ func TestDescribeShowsAStagedRotation(t *testing.T) {
 		t.Errorf("a caller that may not list the versions sees %q", line)
 	}
 }
+
+func TestDescribeShowsARoleOnlyForACloudRole(t *testing.T) {
+	t.Parallel()
+	ann := newKeyHolder(t, testcluster.Start(t, 1), "/hexr/provisioner/acme/ann")
+	ann.exits(0, "put db --agent acme/bot", "value")
+	ann.says("describe db --agent acme/bot", "", 0, "\nrole ")
+	ann.exits(0, "cloud put aws --role arn:aws:iam::123456789012:role/reports --agent acme/bot", "")
+	ann.says("describe aws --agent acme/bot", "", 1, "\nrole     aws for .*role/reports")
+}
