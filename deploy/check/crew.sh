@@ -34,9 +34,12 @@ expect_crew_works() {
 		eventually rounds_exceed "$pod" "$(rounds "$pod")"
 		while read -r line; do expect "^$line$" crew logs "$pod" -c agent; done < <(promised)
 	done
-	expect '^[0 ]+$' crew get pods -l app=crew -o 'jsonpath={..restartCount}'
+	expect '^[0 ]+$' crew get pods -l app=crew -o 'jsonpath={..containerStatuses[*].restartCount}'
 	mkdir -p "$dir/state/log/crew"
 	cp -alf "$dir"/state/log/pods/acme_crew-* "$dir/state/log/crew" # hard links outlive their pods
+	for pod in "$dir"/state/log/crew/*; do # a broker may exit until it has its SVID, but not afterwards
+		[ "$(cat "$pod"/broker/*.log | grep -c 'broker runs')" -le 1 ] || die "the broker of ${pod##*/} restarted"
+	done
 	! crew_log | grep -vxF -e "$answer" -e "$(promised)" >&2 || die "the crew saw errors"
 	step "$(crew_log | grep -cxF "$answer") rounds of 8 calls so far, and none failed" >&2
 }
@@ -55,7 +58,10 @@ test_roles() {
 	prepare_crew
 	if [ "$mode" = spire ]; then
 		[ "$(guide roles= | wc -l)" -le 5 ] || die "the example takes more than five commands"
-		guide roles= | follow
+		# The writer's SVID comes late, as it may by chance.
+		guide roles= | sed 's#,acme/crew/writer##' | follow
+		eventually prints 'declared.*writer' crew logs deploy/crew -c roles
+		guide roles= | grep 'helm upgrade' | follow
 		sed -n 's/^#   //p' ../kubernetes/agent.yaml | follow
 	else
 		guide '--provisioner acme' | follow

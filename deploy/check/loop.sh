@@ -1,4 +1,5 @@
 # The agent of pods.sh. It puts and gets forever, each time with a new client. `hexrd files` adds a client that stays connected.
+until hexrd whoami >/dev/null 2>&1; do sleep 1; done # SPIRE may issue the pod's default ID first
 mkdir -p /dev/shm/loop
 (hexrd files /dev/shm/loop/last=last 2>/dev/null; echo "FAILED: hexrd files exited") &
 n=0

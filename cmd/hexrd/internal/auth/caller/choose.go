@@ -21,8 +21,11 @@ import (
 
 // isChosen reports whether the caller's SVID is decided. hexrd's own Workload APIs list SVIDs in the user's order, while
 // SPIRE's order differs from pod to pod.
-func (c Caller) isChosen() bool {
-	return c.WorkloadAPI() == "" || !c.id.IsZero() || c.DevDir != "" || devproject.InSandbox() || sharedSocket.MatchString(c.WorkloadAPI())
+func (c Caller) isChosen() bool { return !c.id.IsZero() || !c.hasOutsideAPI() }
+
+// hasOutsideAPI reports whether the caller's identity comes from a Workload API other than hexrd's own.
+func (c Caller) hasOutsideAPI() bool {
+	return c.WorkloadAPI() != "" && c.DevDir == "" && !devproject.InSandbox() && !sharedSocket.MatchString(c.WorkloadAPI())
 }
 
 // Choose returns the caller with one of its Workload API's SVIDs, which it keeps if their order changes. Dial and Token

@@ -39,8 +39,8 @@ func (a *Access) dialRoles(ctx context.Context) error {
 		return err
 	}
 	a.roles = roles{first}
-	others, err := a.Agent.OtherIdentities(ctx)
-	if err != nil || len(others) == 0 || a.cfg.Nested.OneRole {
+	a.otherIDs, err = a.Agent.OtherIdentities(ctx)
+	if err != nil || len(a.otherIDs) == 0 || a.cfg.Nested.OneRole {
 		return err
 	}
 	chosen := len(a.cfg.Roles) > 0 || a.inDev()
@@ -50,7 +50,7 @@ func (a *Access) dialRoles(ctx context.Context) error {
 	if len(a.cfg.Only) > 0 && (a.cfg.Inherited && a.inDev() || a.cfg.Nested.Proxy != "") && strings.HasSuffix(first.id.Path, "/main") {
 		return nil // a project's recorded roles, which follow main, never apply with --only
 	}
-	for _, svid := range others {
+	for _, svid := range a.otherIDs {
 		r, err := dialRole(ctx, a.Agent.As(svid))
 		if err != nil {
 			return err
