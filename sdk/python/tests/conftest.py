@@ -14,6 +14,9 @@ import pytest
 
 from hexr import VaultClient
 from hexr import vault as functions
+from hexr._net.cluster import shared
+from hexr._net.connection import Connection
+from hexr._net.stream import Stream
 from hexr.testing import DevCluster
 
 REPOSITORY = Path(__file__).resolve().parents[3]
@@ -96,12 +99,47 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def be_patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Clients wait for a slow node, and stay with it through an election."""
-    limits = ["_wire._TIMEOUT", "_wire._EXCHANGE", "_wire._QUORUM_WAIT", "_cache.SILENCE", "_cache_watcher._BEGIN"]
+    limits = [
+        "_net.wire._TIMEOUT",
+        "_net.wire._QUORUM_WAIT",
+        "_net.race.FIRST_TURN",
+        "_cache.SILENCE",
+        "_cache_watcher._BEGIN",
+    ]
     for kind in ("_sync", "_async"):
-        limits += [f"{kind}.transport.CONNECT", f"{kind}.transport.PROBE_AFTER", f"{kind}.watch.SILENCE"]
+        limits += [f"{kind}.transport.{name}" for name in ("_PROBE_AFTER", "_RETRY_AFTER", "_MEMBERS_WAIT")]
+        limits.append(f"{kind}.watch.SILENCE")
     for limit in limits:
         monkeypatch.setattr(f"hexr.{limit}", 120.0)
-    monkeypatch.setattr("hexr._retry.Tries._choose_node", lambda *_: None)
+    monkeypatch.setattr("hexr._net.retry.Tries._stays", lambda *_: True)
+
+
+@pytest.fixture(autouse=True)
+def own_connections() -> None:
+    """Each test stands for a process, which knows nothing of the nodes that earlier tests saw."""
+    shared.cache_clear()
+
+
+@pytest.fixture
+def streams(monkeypatch: pytest.MonkeyPatch) -> list[Stream]:
+    """Every connection to a node that is attempted from now on."""
+    made: list[Stream] = []
+
+    def connect(*args: Any) -> Stream:
+        made.append(stream := Stream(*args))
+        return stream
+
+    monkeypatch.setattr("hexr._net.race.Stream", connect)
+    return made
+
+
+def still_open(streams: list[Stream]) -> list[Stream]:
+    return [stream for stream in streams if stream.raw.fileno() != -1]
+
+
+def idle(vault: Any) -> list[Connection]:
+    """The connections that the client could borrow."""
+    return list(vault._transport.cluster.pool(vault._transport.svid)._idle)
 
 
 def leader_of(cluster: DevCluster) -> dict[str, Any]:

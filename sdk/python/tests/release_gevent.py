@@ -19,7 +19,8 @@ PATCH = "from gevent import monkey; monkey.patch_all()\n"
 # A request starts the greenlets itself, so that they overlap on any machine.
 APP = """
 import gevent, socket
-from hexr import VaultClient, _retry
+from hexr import VaultClient
+from hexr._net import retry
 
 plain, cached, unreachable = VaultClient(), VaultClient(cache_ttl=30), VaultClient("127.0.0.1:9")
 changes = plain.watch("watched/")
@@ -42,16 +43,16 @@ def shared_watch():
 
 def retry_pause():
     pausing = gevent.event.Event()
-    _retry.Tries.pause = lambda *_: pausing.set() or 3600
+    retry.Tries.pause = lambda *_: pausing.set() or 3600
     gevent.spawn(unreachable.get, "K")
     return [str(pausing.wait())]
 
 def closed_connection():
     plain.get("K")
-    (idle,) = plain._transport._idle
-    reusable = [idle.is_reusable(idle._node, idle._svid)]
-    idle.socket.raw.shutdown(socket.SHUT_RD)
-    return map(str, [*reusable, idle.is_reusable(idle._node, idle._svid)])
+    idle = plain._transport.cluster.pool(plain._transport.svid).claim().result()
+    was_open = idle.is_open()
+    idle.stream.raw.shutdown(socket.SHUT_RD)
+    return map(str, [was_open, idle.is_open()])
 
 def app(environ, start_response):
     start_response("200 OK", [])

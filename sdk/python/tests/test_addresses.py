@@ -6,7 +6,6 @@ import socket
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
-from unittest.mock import Mock
 
 import pytest
 
@@ -16,14 +15,13 @@ from hexr import (
     InvalidRequestError,
     UnavailableError,
     VaultClient,
-    _threads,
 )
 from hexr import vault as functions
 
 
 def test_nobody_there(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:
     become(agent)
-    monkeypatch.setattr("hexr._wire._QUORUM_WAIT", 0.0)
+    monkeypatch.setattr("hexr._net.wire._QUORUM_WAIT", 0.0)
     with VaultClient("https://127.0.0.1:9") as client:
         with pytest.raises(UnavailableError, match="HEXR_ADDR"):
             client.get("K")
@@ -66,10 +64,10 @@ def test_a_node_that_cannot_be_reached_is_said_soon(
             filler = stack.enter_context(socket.socket())
             filler.setblocking(False)
             filler.connect_ex(listener.getsockname())
-        monkeypatch.setattr(_threads, "connect", connect := Mock(wraps=_threads.connect))
+        for limit in ("wire._TIMEOUT", "retry._ELECTION_WAIT", "race._LIMIT"):  # none of these may be what ends the call
+            monkeypatch.setattr(f"hexr._net.{limit}", 3600.0)
         with VaultClient(f"https://127.0.0.1:{listener.getsockname()[1]}") as client, pytest.raises(UnavailableError):
             client.get("K")
-        assert 0 < sum(timeout for (_, _, timeout), _ in connect.call_args_list) < 5
 
 
 def test_vault_url_is_read_after_addr(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:

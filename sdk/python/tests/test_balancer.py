@@ -18,7 +18,7 @@ from .conftest import be_patient
 def test_broken_idle_connections_cause_no_error(
     cluster: DevCluster, become: Callable[..., str], agent: str, fate: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hexr._retry.Nodes.begin_refresh", lambda _: False)  # the node's own address stays unknown
+    monkeypatch.setattr("hexr._net.nodes.Nodes.begin_refresh", lambda _: False)  # the node's own address stays unknown
     become(agent)
     host, port = cluster.nodes()[0]["address"].split(":")
     writers: list[asyncio.StreamWriter] = []

@@ -13,6 +13,7 @@ from hexr._workload import fetch
 from hexr.testing import DevCluster
 
 from . import tlsserver, workload
+from .conftest import idle
 from .test_server_identity import health
 from .tlsserver import HEALTHY
 
@@ -52,7 +53,7 @@ def test_a_bad_response(
     cluster: DevCluster, become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch, kind: str, response: bytes
 ) -> None:
     become(agent)
-    monkeypatch.setattr(f"hexr._{kind}.connection.MAX_ANSWER", 14)
+    monkeypatch.setattr("hexr._net.connection.MAX_ANSWER", 14)
     with (
         tlsserver.serve(tlsserver.context(cluster, "/hexr/node/fake"), response) as server,
         pytest.raises(UnavailableError) as failed,
@@ -64,10 +65,10 @@ def test_a_bad_response(
 @pytest.mark.usefixtures("patient")
 def test_a_connection_that_closed_while_idle_is_not_reused(vault: VaultClient) -> None:
     vault.put("K", "v")
-    (connection,) = vault._transport._idle
-    assert connection.is_reusable(connection._node, connection._svid)
-    connection.socket.raw.shutdown(socket.SHUT_RDWR)
-    assert not connection.is_reusable(connection._node, connection._svid)
+    (connection,) = idle(vault)
+    assert connection.is_open()
+    connection.stream.raw.shutdown(socket.SHUT_RDWR)
+    assert not connection.is_open()
 
 
 def test_a_workload_response_larger_than_the_http2_window(

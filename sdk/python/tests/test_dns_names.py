@@ -15,9 +15,10 @@ from typing import Any
 import pytest
 
 from hexr import AsyncVaultClient, UnavailableError, VaultClient
+from hexr._net.cluster import shared
 from hexr.testing import DevCluster
 
-from .conftest import eventually, fetch_svid
+from .conftest import eventually, fetch_svid, idle
 
 
 @pytest.fixture
@@ -31,8 +32,8 @@ def port_of_name(cluster: DevCluster, records: list[str], monkeypatch: pytest.Mo
     """Makes the name resolve, and returns the port of the cluster's node."""
     if sys.platform != "linux":
         pytest.skip("only Linux has more loopback addresses than one")
-    monkeypatch.setattr("hexr._retry._ELECTION_WAIT", 6.0)  # one test waits for it
-    monkeypatch.setattr("hexr._records.shuffled", list)  # so that the bad records come first
+    monkeypatch.setattr("hexr._net.retry._ELECTION_WAIT", 6.0)  # one test waits for it
+    monkeypatch.setattr("hexr._net.nodes.shuffled", tuple)  # so that the bad records come first
     resolve = socket.getaddrinfo
 
     def with_name(host: str | bytes, *args: Any, **kwargs: Any) -> list[Any]:
@@ -69,10 +70,13 @@ def test_a_call_without_time_for_a_second_record_leads_the_next_one_there(
 ) -> None:
     become(agent)
     fetch_svid()
-    with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}", timeout=2) as vault:
+    with (
+        socket.create_server(("127.0.0.2", port_of_name)),
+        VaultClient(f"hexrd.example:{port_of_name}", timeout=0.2) as vault,
+    ):
         with pytest.raises(UnavailableError):
             vault.exists("K")
-        assert vault._transport.nodes.addresses[0] == ("127.0.0.1", port_of_name)
+        assert eventually(lambda: idle(vault))[0].record == ("127.0.0.1", port_of_name)
         vault._transport.timeout = None
         assert not vault.exists("K")
 
@@ -89,6 +93,7 @@ def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
             return probe.connect_ex(("127.0.0.2", port)) == 0
 
     async def read_once_a_record_is_added() -> None:
+        shared.cache_clear()  # as another process, which does not know the members
         records[1] = "127.0.0.3"  # nothing listens there
         async with AsyncVaultClient(f"hexrd.example:{port}") as vault:
             with pytest.raises(UnavailableError):

@@ -36,7 +36,6 @@ def test_event_loops_in_several_threads(become: Callable[..., str], agent: str) 
             assert values == ["v"] * 100
 
 
-@pytest.mark.filterwarnings("ignore:unclosed transport:ResourceWarning")  # of the loops that ended
 def test_one_async_client_over_event_loops(become: Callable[..., str], agent: str) -> None:
     become(agent)
     client = AsyncVaultClient()
@@ -51,9 +50,7 @@ def test_one_async_client_over_event_loops(become: Callable[..., str], agent: st
     gc.collect()
 
 
-@pytest.mark.filterwarnings("ignore::ResourceWarning", "ignore::pytest.PytestUnraisableExceptionWarning")
 def test_event_loops_that_take_turns(become: Callable[..., str], agent: str) -> None:
-    """Nobody can close a paused loop's connections, so the garbage collector does."""
     become(agent)
     client = AsyncVaultClient()
     with asyncio.Runner() as first, asyncio.Runner() as second:

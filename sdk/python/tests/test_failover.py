@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import socket
 import struct
 import threading
 import time
-import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import Any
 
 import pytest
 
@@ -22,14 +19,14 @@ from hexr import (
     UnavailableError,
     VaultClient,
     _config,
-    _tasks,
-    _threads,
 )
-from hexr._wire import CONNECTIONS, try_deadline
+from hexr._net.cluster import shared
+from hexr._net.stream import Stream
+from hexr._net.wire import CALLS
 from hexr.testing import DevCluster
 
 from . import tlsserver
-from .conftest import fetch_svid, leader_of
+from .conftest import eventually, fetch_svid, idle, leader_of, still_open
 
 ROUNDS = 3
 
@@ -112,7 +109,8 @@ def test_a_client_learns_where_the_other_nodes_are(shaky: DevCluster, monkeypatc
 @pytest.fixture
 def one_long_try(monkeypatch: pytest.MonkeyPatch) -> None:
     """A try has all of its call's time: who waits for a node to the end of it gets no answer."""
-    monkeypatch.setattr("hexr._wire._EXCHANGE", 1000.0)
+    for kind in ("_sync", "_async"):
+        monkeypatch.setattr(f"hexr.{kind}.transport._RETRY_AFTER", 1000.0)
 
 
 @contextmanager
@@ -146,6 +144,7 @@ def test_a_hanging_node_is_left(shaky: DevCluster, monkeypatch: pytest.MonkeyPat
             assert get() == ["v"] * 8
 
     async def main() -> None:
+        shared.cache_clear()
         async with AsyncVaultClient(nodes, timeout=60) as vault:
 
             async def get() -> list[str]:
@@ -165,7 +164,7 @@ def test_a_node_that_takes_its_time_is_not_left(
     cluster: DevCluster, become: Callable[..., str], agent: str, calls: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It answers once it was greeted, after each call's own handshake."""
-    monkeypatch.setattr("hexr._retry.Nodes.begin_refresh", lambda _: False)  # the server counts handshakes
+    monkeypatch.setattr("hexr._net.nodes.Nodes.begin_refresh", lambda _: False)  # the server counts handshakes
     become(agent)
 
     def serve() -> AbstractContextManager[tlsserver.Server]:
@@ -255,78 +254,29 @@ def test_a_retried_put_is_applied_once(cluster: DevCluster, become: Callable[...
         assert [v.version for v in vault.versions("K")] == [1]
 
 
-@contextmanager
-def nothing_left_open() -> Iterator[None]:
-    """No descriptor is left to the garbage collector, which warns of each."""
-    with warnings.catch_warnings(record=True) as warned:
-        warnings.simplefilter("always")
-        yield
-        gc.collect()
-    assert [str(one.message) for one in warned] == []
-
-
-def test_a_node_that_resets_before_the_handshake(
-    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_node_that_resets_before_the_handshake(become: Callable[..., str], agent: str, streams: list[Stream]) -> None:
     """As one that dies just then."""
     become(agent)
     fetch_svid()
-    connect_tcp = _threads.connect
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-
-        def connect(*args: Any, **kwargs: Any) -> _threads.Socket:
-            stream = connect_tcp(*args, **kwargs)
-            conn, _ = listener.accept()
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor(1) as thread:
+        put = thread.submit(VaultClient(f"127.0.0.1:{listener.getsockname()[1]}").put, "K", "v")
+        with listener, listener.accept()[0] as conn:
             conn.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            conn.close()
-            return stream
-
-        monkeypatch.setattr(_threads, "connect", connect)
-        with nothing_left_open():
-            url = f"https://127.0.0.1:{listener.getsockname()[1]}"
-            with VaultClient(url, timeout=1) as vault, pytest.raises(UnavailableError) as failed:
-                vault.put("K", "v")
-            assert failed.value.reason == "NOT_REACHED"
-            del failed
+        assert put.exception().reason == "NOT_REACHED"
+    eventually(lambda: not still_open(streams))
 
 
-@pytest.mark.parametrize("late", [False, True], ids=["in the handshake", "before it"])
-def test_a_try_that_ends_without_a_handshake(
-    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch, late: bool
+def test_an_attempt_that_nobody_answers_ends(
+    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch, streams: list[Stream]
 ) -> None:
-    """A node that says nothing, or a client that comes to it too late."""
     become(agent)
     fetch_svid()
-    connect_tcp, connect_tcp_async = _threads.connect, _tasks.connect
-
-    def left() -> float:
-        return max(0.0, try_deadline.get() - time.monotonic()) + 0.01
-
-    def connect(*args: Any, **kwargs: Any) -> _threads.Socket:
-        stream = connect_tcp(*args, **kwargs)
-        time.sleep(left() if late else 0)
-        return stream
-
-    async def connect_async(*args: Any, **kwargs: Any) -> _tasks.Socket:
-        stream = await connect_tcp_async(*args, **kwargs)
-        await asyncio.sleep(left() if late else 0)
-        return stream
-
-    monkeypatch.setattr(_threads, "connect", connect)
-    monkeypatch.setattr(_tasks, "connect", connect_async)
+    monkeypatch.setattr("hexr._net.race._LIMIT", 1.0)
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        url = f"https://127.0.0.1:{listener.getsockname()[1]}"
-
-        async def main() -> None:
-            async with AsyncVaultClient(url, timeout=1) as vault:
-                with pytest.raises(UnavailableError):
-                    await vault.health()
-                gc.collect()  # while there is a loop, whose end would close them
-
-        with nothing_left_open():
-            with VaultClient(url, timeout=1) as vault, pytest.raises(UnavailableError):
-                vault.health()
-            asyncio.run(main())
+        with pytest.raises(UnavailableError) as failed:
+            VaultClient(f"127.0.0.1:{listener.getsockname()[1]}", timeout=0.5).put("K", "v")
+        assert failed.value.reason == "NOT_REACHED"
+        eventually(lambda: not still_open(streams))
 
 
 def test_a_failed_identity_lookup_leaves_the_outcome_open(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -339,7 +289,7 @@ def test_a_failed_identity_lookup_leaves_the_outcome_open(vault: VaultClient, mo
         monkeypatch.setattr("hexr._identity.source", no_identity)
         raise ConnectionResetError
 
-    monkeypatch.setattr("hexr._sync.connection.Connection.send", lose_the_answer)
+    monkeypatch.setattr("hexr._net.connection.Connection.send", lose_the_answer)
     with pytest.raises(UnavailableError) as failed:
         vault.put("K", "new")
     assert failed.value.reason == "OUTCOME_UNKNOWN"
@@ -381,14 +331,14 @@ def test_a_burst_of_a_thousand(become: Callable[..., str], agent: str, kind: str
             await vault.put("K", "v")
         async with AsyncVaultClient(timeout=240) as vault:
             values = await asyncio.gather(*(vault.get("K") for _ in range(1000)))
-            assert len(vault._transport._idle) <= 2 * CONNECTIONS
+            assert len(idle(vault)) <= 2 * CALLS
             return values
 
     def burst_of_threads() -> list[str]:
         with VaultClient(timeout=240) as vault, ThreadPoolExecutor(100) as threads:
             vault.put("K", "v")
             values = list(threads.map(lambda _: vault.get("K"), range(1000)))
-            assert len(vault._transport._idle) <= 2 * CONNECTIONS
+            assert len(idle(vault)) <= 2 * CALLS
             return values
 
     assert (asyncio.run(burst()) if kind == "tasks" else burst_of_threads()) == ["v"] * 1000

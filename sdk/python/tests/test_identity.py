@@ -22,12 +22,12 @@ from hexr import (
     _whoami,
     hexr_agent,
 )
-from hexr._retry import Nodes
+from hexr._net.cluster import private
+from hexr._net.wire import BaseTransport
 from hexr._spiffe import Declared, is_node
-from hexr._wire import BaseTransport
 from hexr.testing import DevCluster
 
-from .conftest import eventually
+from .conftest import eventually, idle
 from .workload import serve
 
 
@@ -98,7 +98,7 @@ def test_a_new_pod_waits_for_its_registration(cluster: DevCluster, agent: str, m
 @pytest.mark.parametrize(("reason", "kept"), [("LOGIN_ENDED", False), ("SVID_EXPIRED", False), ("UNKNOWN_IDENTITY", True)])
 def test_asking_who_we_are_replaces_a_dead_svid(vault: VaultClient, reason: str, kept: bool) -> None:
     vault.exists("K")
-    asking = BaseTransport(Nodes(()), Declared(spiffe_id="spiffe://hexr.cloud/pod"), None)
+    asking = BaseTransport(private(()), Declared(spiffe_id="spiffe://hexr.cloud/pod"), None)
     asking.check_identity(IdentityError("refused", reason=reason))
     assert _identity.source().ready() == kept
 
@@ -136,8 +136,8 @@ def test_timeout_bounds_the_wait_for_an_svid(cluster: DevCluster, monkeypatch: p
 
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_timeout_bounds_asking_who_we_are(become: Callable[..., str], monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
-    monkeypatch.setattr("hexr._wire._TIMEOUT", 60.0)
-    monkeypatch.setattr("hexr._wire._QUORUM_WAIT", 60.0)
+    monkeypatch.setattr("hexr._net.wire._TIMEOUT", 60.0)
+    monkeypatch.setattr("hexr._net.wire._QUORUM_WAIT", 60.0)
     become("/ns/acme/sa/pod")  # only a node knows which agent that is
     with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(UnavailableError):
         get_in_a_second(f"https://127.0.0.1:{silent.getsockname()[1]}", kind)
@@ -341,11 +341,11 @@ def test_an_unchanged_svid_keeps_its_connections(
     become(agent)
     with VaultClient() as vault:
         vault.put("K", "v")
-        first, sockets = vault._transport.svid, set(vault._transport.sockets)
+        first, sockets = vault._transport.svid, idle(vault)
         for _ in range(20):
             vault.get("K")
         assert vault._transport.svid is first
-        assert set(vault._transport.sockets) == sockets
+        assert idle(vault) == sockets
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")

@@ -33,5 +33,5 @@ def imported(module: str) -> Iterator[str]:
 
 def test_there_is_no_import_cycle() -> None:
     graph = {module: MODULES.keys() & imported(module) for module in MODULES}
-    assert {"hexr._identity", "hexr._wire"} <= graph["hexr._sync.transport"]  # both forms of `from` are seen
+    assert {"hexr._identity", "hexr._net.wire"} <= graph["hexr._sync.transport"]  # both forms of `from` are seen
     TopologicalSorter(graph).prepare()  # its CycleError names the modules

@@ -7,7 +7,6 @@ import multiprocessing
 import os
 import select
 import signal
-import socket
 import ssl
 import subprocess
 import sys
@@ -21,7 +20,10 @@ import pytest
 
 from hexr import AsyncVaultClient, VaultClient, _context, _fork, _identity, hexr_agent
 from hexr import vault as functions
-from hexr._sync.transport import Transport
+from hexr._net.cluster import shared
+from hexr._net.stream import Stream
+
+from .conftest import idle, still_open
 
 
 def in_child(what: Callable[[], object]) -> str:
@@ -47,23 +49,22 @@ def in_child(what: Callable[[], object]) -> str:
 
 
 @pytest.mark.usefixtures("patient")
-def test_a_child_works_and_shares_nothing(vault: VaultClient) -> None:
+def test_a_child_works_and_shares_nothing(vault: VaultClient, streams: list[Stream]) -> None:
     vault.put("K", "v")
-    transport = vault._transport
-    fds = {sock.fileno() for sock in transport.sockets}
+    fds = {stream.raw.fileno() for stream in streams}
     assert fds
 
     def child() -> object:
         inherited = [fd for fd in fds if os.path.exists(f"/dev/fd/{fd}")]
-        before = (inherited, len(transport.sockets), _identity.source().ready())
-        return before, vault.get("K"), {s.getsockname() for s in transport.sockets}
+        before = (inherited, len(still_open(streams)), _identity.source().ready())
+        return before, vault.get("K"), {it.stream.raw.getsockname() for it in idle(vault)}
 
-    ports = {sock.getsockname() for sock in transport.sockets}
+    ports = {it.stream.raw.getsockname() for it in idle(vault)}
     told = in_child(child)
     assert told.startswith("(([], 0, False), 'v', {"), told
     assert not any(repr(port) in told for port in ports)
     assert vault.get("K") == "v"
-    assert {sock.getsockname() for sock in transport.sockets} == ports  # the parent's are unharmed
+    assert {it.stream.raw.getsockname() for it in idle(vault)} == ports  # the parent's are unharmed
 
 
 def test_a_grandchild_works(vault: VaultClient) -> None:
@@ -100,6 +101,7 @@ def test_forks_among_threads(vault: VaultClient, kind: str) -> None:
     def read() -> None:
         try:
             while not stop.is_set():
+                shared.cache_clear()  # so that the next client shakes hands
                 if kind == "async":
                     asyncio.run(read_async())
                     continue
@@ -209,23 +211,19 @@ def test_a_child_of_a_coroutine(become: Callable[..., str], agent: str) -> None:
     assert asyncio.run(main()) == repr("v")
 
 
-def _read(path: str) -> str:
-    return functions.get(path)
-
-
 @pytest.mark.long
 def test_spawned_workers(become: Callable[..., str], agent: str) -> None:
     become(agent)
     functions.put("K", "v")
     with multiprocessing.get_context("spawn").Pool(2) as pool:
-        assert pool.map_async(_read, ["K"] * 4).get(60) == ["v"] * 4
+        assert pool.map_async(functions.get, ["K"] * 4).get(60) == ["v"] * 4
 
 
 def test_forked_workers(become: Callable[..., str], agent: str) -> None:
     become(agent)
     functions.put("K", "v")
     with multiprocessing.get_context("fork").Pool(2) as pool:
-        assert pool.map_async(_read, ["K"] * 4).get(60) == ["v"] * 4
+        assert pool.map_async(functions.get, ["K"] * 4).get(60) == ["v"] * 4
 
 
 @pytest.mark.usefixtures("patient")
@@ -251,19 +249,3 @@ def test_a_thread_of_an_agent_is_that_agent(become: Callable[..., str], agent: s
 
     assert main().name == name
     assert _context.current() is None
-
-
-@pytest.mark.usefixtures("patient")
-def test_connections_are_reused(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
-    made: list[Any] = []
-    track = Transport.track
-
-    def count(self: Transport, sock: socket.socket) -> None:
-        made.append(sock)
-        track(self, sock)
-
-    monkeypatch.setattr(Transport, "track", count)
-    vault.put("K", "v")
-    for _ in range(20):
-        vault.get("K")
-    assert len(made) <= 2  # one TCP socket, and the same with TLS

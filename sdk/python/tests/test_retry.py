@@ -16,11 +16,22 @@ from hexr import (
     UnavailableError,
     VersionConflictError,
 )
-from hexr._retry import Budget, Nodes, Tries, backoff
+from hexr._net.nodes import Nodes
+from hexr._net.retry import Budget, Tries, backoff
 
 from .conftest import REPOSITORY
 
 NODES = (("a", 1), ("b", 2), ("c", 3))
+
+
+def fail(tries: Tries, err: HexrError) -> float:
+    """A try gets a connection to the current node, and ends with that error."""
+    tries.epoch = tries._nodes.epoch
+    return tries.pause(err)
+
+
+def current(tries: Tries) -> tuple[str, int]:
+    return tries._nodes.addresses[0]
 
 
 def test_a_pause_stays_bounded_after_days_of_failures() -> None:
@@ -29,7 +40,7 @@ def test_a_pause_stays_bounded_after_days_of_failures() -> None:
 
 def test_the_budget_makes_retries_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     budget = Budget()
     assert [budget.take(30.0) for _ in range(100)] == [0.0] * 100
     waits = [budget.take(30.0) for _ in range(50)]
@@ -41,7 +52,7 @@ def test_the_budget_makes_retries_wait(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_calls_that_gave_up_cost_later_ones_no_retry(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     nodes, budget = Nodes(NODES), Budget()
     for _ in range(5000):  # an outage
         with contextlib.suppress(UnavailableError):
@@ -52,13 +63,13 @@ def test_calls_that_gave_up_cost_later_ones_no_retry(monkeypatch: pytest.MonkeyP
 
 def test_tries_go_round_and_end(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     tries = Tries(Nodes(NODES), Budget(), 30.0)
     err = UnavailableError("no")
-    seen, pauses = [tries.node], []
+    seen, pauses = [current(tries)], []
     for _ in range(8):
-        pauses.append(tries.pause(err))
-        seen.append(tries.node)
+        pauses.append(fail(tries, err))
+        seen.append(current(tries))
     assert sorted(seen[:3]) == list(NODES)
     assert pauses[:2] == [0, 0]  # the others first, at once
     assert all(0 < p <= 0.75 for p in pauses[2:])
@@ -75,75 +86,88 @@ def test_a_refusal_is_no_failure_of_the_node() -> None:
     order = nodes.addresses
     for _ in range(2000):
         with pytest.raises(AccessDeniedError):
-            Tries(nodes, budget, 30.0).pause(AccessDeniedError("no", reason="DENIED"))
+            fail(Tries(nodes, budget, 30.0), AccessDeniedError("no", reason="DENIED"))
     assert nodes.addresses == order
-    assert Tries(nodes, budget, 30.0).pause(UnavailableError("no")) == 0
+    assert fail(Tries(nodes, budget, 30.0), UnavailableError("no")) == 0
     with pytest.raises(HexrError):
-        Tries(nodes, budget, 30.0).pause(HexrError("no", reason="INTERNAL"))
+        fail(Tries(nodes, budget, 30.0), HexrError("no", reason="INTERNAL"))
     assert nodes.addresses[0] == order[2]
 
 
 def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     tries = Tries(Nodes((*NODES, ("d", 4), ("e", 5))), Budget(), 30.0, quorum_wait=2.5)
-    silent = UnavailableError("no", reason="NOT_REACHED")
-    for _ in range(2):  # of five
-        now[0] += 2
-        tries.pause(silent)
-    with pytest.raises(UnavailableError):
-        tries.pause(silent)
+    for node in NODES:  # of five
+        assert not tries.is_cluster_down()
+        tries._nodes.note(node, accepted=False)
+        now[0] += 13
+    assert tries.is_cluster_down()
+    tries._nodes.served()
+    assert not tries.is_cluster_down()
 
 
 def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     tries = Tries(Nodes(NODES), Budget(), 30.0, quorum_wait=2.5)
-    cut_off = tries.node
+    cut_off = current(tries)
     for reason in ("OUTCOME_UNKNOWN", "NO_LEADER"):
         now[0] += 2.5
-        tries.pause(UnavailableError("no", reason=reason))
-    assert tries.node != cut_off
+        fail(tries, UnavailableError("no", reason=reason))
+    assert current(tries) != cut_off
 
 
 @pytest.mark.parametrize(
     ("given", "learned", "script"),
     [
         ("L", "abc", "L:reset L:ok L:reset L:ok"),
-        ("L", "abc", "L:paused L:electing a:silent L:electing L:paused b:silent L:ok"),
+        ("L", "abc", "L:paused a:silent L:electing L:electing a:silent L:ok"),
+        ("L", "abc", "L:paused a:silent L:paused b:silent L:ok"),
         ("L", "abc", "L:busy L:busy L:busy L:ok"),
         ("L", "", "L:paused " * 9 + "L:ok"),
         ("abc", "", "a:silent b:electing c:electing a:silent b:electing c:ok"),
         ("LM", "abc", "L:reset M:ok M:reset L:ok L:reset M:ok"),
-        ("a", "bc", "a:silent b:ok b:reset a:silent c:ok"),
-        ("a", "bcde", "a:electing a:electing b:electing c:ok"),
-        ("abc", "", "a:electing b:silent c:silent"),
+        ("a", "bc", "a:silent b:ok b:reset a:silent b:silent c:ok"),
+        ("a", "bcde", "a:electing a:electing b:electing a:electing c:ok"),
+        ("abc", "", "a:electing b:silent c:silent a:electing"),
         ("abc", "", "a:electing b:electing c:electing " * 2),
     ],
 )
 def test_routes(given: str, learned: str, script: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each step is a try's address and its result. L and M are load balancers. Only a script's last step may end in an error."""
+    """Each step is an address and what it does. L and M are load balancers. Only a script's last step may end in an error."""
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     nodes = Nodes(tuple((host, 1) for host in given))
     nodes.addresses = tuple((host, 1) for host in given + learned)
-    tries, steps = Tries(nodes, Budget(), 30.0, quorum_wait=2.5), script.split()
+    tries, steps, turns = Tries(nodes, Budget(), 30.0, quorum_wait=2.5), script.split(), None
     while steps:
         host, kind = steps.pop(0).split(":")
-        assert tries.node == (host, 1), steps
-        reason = {"electing": "NO_LEADER", "paused": "NOT_REACHED", "silent": "NOT_REACHED"}.get(kind, "")
-        now[0] += 2 if reason else 0
-        if kind != "silent":
-            nodes.listening.add(tries.node)
-        if reason != "NOT_REACHED":
-            nodes.proven.add(tries.node)
+        turns = turns or (address for number in range(100) for address in nodes.round(number))
+        assert (node := next(turns)) == (host, 1), steps
+        nodes.note(node, accepted=kind != "silent")
+        if kind in ("silent", "paused"):
+            now[0] += 0.5
+            assert not tries.is_cluster_down()
+            continue
+        tries.epoch, turns = nodes.choose(node, node, nodes.epoch), None
         if kind == "ok":
             nodes.served()
             tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
             continue
+        reason = "NO_LEADER" if kind == "electing" else ""
+        now[0] += 2 if reason else 0
         err = ThrottledError("no", reason="TOO_MANY_IN_FLIGHT") if kind == "busy" else UnavailableError("no", reason=reason)
         with contextlib.nullcontext() if steps else pytest.raises(UnavailableError):
             tries.pause(err)
+
+
+def test_calls_that_fail_together_move_once() -> None:
+    nodes = Nodes(NODES)
+    second, epoch = nodes.addresses[1], nodes.epoch
+    for _ in range(2):
+        nodes.leave(epoch)
+    assert nodes.addresses[0] == second
 
 
 def test_one_bad_certificate_ends_no_call() -> None:
@@ -156,7 +180,7 @@ def test_one_bad_certificate_ends_no_call() -> None:
 
 def test_a_wrong_bundle_is_said_while_a_node_is_down() -> None:
     tries = Tries(Nodes(NODES), Budget(), 30.0)
-    for reason in ("NOT_A_NODE", "NOT_A_NODE", "NOT_REACHED"):
+    for reason in ("NOT_A_NODE", "NOT_REACHED"):
         tries.pause(UnavailableError("no", reason=reason))
     with pytest.raises(HexrError, match="the bundle"):
         tries.pause(HexrError("the bundle", reason="NOT_A_NODE"))
@@ -164,12 +188,13 @@ def test_a_wrong_bundle_is_said_while_a_node_is_down() -> None:
 
 def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
     tries = Tries(Nodes(NODES), Budget(), 30.0, quorum_wait=2.5)
     now[0] += 10  # in a burst of calls, for a connection
     tries.begin()
-    for reason in ("NO_LEADER", "NOT_REACHED", "NOT_REACHED"):
-        tries.pause(UnavailableError("no", reason=reason))
+    tries.pause(UnavailableError("no", reason="NO_LEADER"))
+    for node in NODES[1:]:
+        tries._nodes.note(node, accepted=False)
     now[0] += 2.5
     tries.pause(UnavailableError("no", reason="OUTCOME_UNKNOWN"))  # somebody led
     with pytest.raises(UnavailableError):
@@ -187,17 +212,17 @@ def test_a_change_is_not_tried_for_longer_than_it_is_known() -> None:
 def test_an_unknown_outcome_is_asked_for_where_it_was() -> None:
     nodes = Nodes(NODES)
     tries = Tries(nodes, Budget(), 30.0)
-    first = tries.node
+    first = current(tries)
     unknown = UnavailableError("unknown", reason="OUTCOME_UNKNOWN")
-    assert tries.pause(unknown) == 0
-    assert tries.node == nodes.addresses[0] == first  # it is there, and knows the next leader
+    assert fail(tries, unknown) == 0
+    assert current(tries) == nodes.addresses[0] == first  # it is there, and knows the next leader
     _, second, third = nodes.addresses
-    tries.pause(unknown)
-    assert tries.node == second
-    tries.pause(unknown)
-    assert tries.node == second
-    tries.pause(UnavailableError("no"))
-    assert tries.node == third
+    fail(tries, unknown)
+    assert current(tries) == second
+    fail(tries, unknown)
+    assert current(tries) == second
+    fail(tries, UnavailableError("no"))
+    assert current(tries) == third
 
 
 @pytest.mark.parametrize(
@@ -252,7 +277,8 @@ def test_the_record_that_answers_stays() -> None:
     """The addresses that members advertise may be closed to this process, and the name may lead to a node that hangs."""
     name, record = ("hexrd.example", 1), ("10.0.0.2", 1)
     nodes = Nodes((name,))
-    nodes.take_records(name, (("10.0.0.1", 1), record))
-    nodes.failed(name)
+    records = (("10.0.0.1", 1), record)
+    nodes.resolved(name, records)
+    nodes.choose(name, record, nodes.epoch)
     nodes.learn(NODES)
-    assert nodes.addresses[0] == record
+    assert (nodes.addresses[0], nodes.resolved(name, records)[0]) == (name, record)

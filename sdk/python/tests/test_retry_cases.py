@@ -6,8 +6,10 @@ import json
 
 import pytest
 
-from hexr import HexrError, _api, _wire
-from hexr._retry import Budget, Nodes, Tries
+from hexr import HexrError, _api
+from hexr._net import wire
+from hexr._net.nodes import Nodes
+from hexr._net.retry import Budget, Tries
 
 from .conftest import REPOSITORY
 
@@ -41,11 +43,11 @@ def test_retry_cases(code: str, reason: str, applied: str, retried: str, after_d
     after_retry = {"no": second.reason, "maybe": "OUTCOME_UNKNOWN"}[applied]
     assert reason_after(refused, second) == {"both": after_retry, "python": after_retry, "neither": reason}[retried]
 
-    no_answer = _wire.failure(ConnectionResetError(), "K")
+    no_answer = wire.failure(ConnectionResetError(), "K")
     assert reason_after(no_answer, refused) == {"refused": reason, "unknown": "OUTCOME_UNKNOWN"}[after_doubt]
 
 
 def test_an_unrecognized_response_settles_no_doubt() -> None:
     garbled = _api.delete("K", None).answer(400, b"<html>")
     assert isinstance(garbled, HexrError)
-    assert reason_after(_wire.failure(ConnectionResetError(), "K"), garbled) == "OUTCOME_UNKNOWN"
+    assert reason_after(wire.failure(ConnectionResetError(), "K"), garbled) == "OUTCOME_UNKNOWN"

@@ -12,13 +12,14 @@ import pytest
 
 from hexr import AccessDeniedError, AsyncVaultClient, InvalidRequestError, ThrottledError, VaultClient
 from hexr._events import Change, Query, WatchState
-from hexr._retry import Nodes
+from hexr._net.cluster import private
+from hexr._net.stream import Stream
+from hexr._net.wire import BaseTransport
 from hexr._spiffe import Declared
-from hexr._wire import BaseTransport
 from hexr.errors import HexrError, UnavailableError
 from hexr.testing import DevCluster
 
-from .conftest import leader_of
+from .conftest import leader_of, still_open
 from .test_processes import in_child
 
 
@@ -68,7 +69,7 @@ def test_one_lost_connection_costs_one_more(hexr_vault: VaultClient) -> None:
     """Each time that a watch connects, the audit gets a row."""
     with hexr_vault.watch() as watch:
         inner: Any = watch
-        inner._connection.socket.raw.shutdown(socket.SHUT_RDWR)
+        inner._connection.stream.raw.shutdown(socket.SHUT_RDWR)
         streams: list[object] = []
         for version in (1, 2, 3):
             hexr_vault.put("K", "v")
@@ -88,12 +89,12 @@ def test_wrong_queries(vault: VaultClient) -> None:
         next(vault.watch(scope="spiffe://other.example/agent/acme/x/*"))
 
 
-def test_a_refused_watch_closes_its_connection(vault: VaultClient) -> None:
+def test_a_refused_watch_closes_its_connection(vault: VaultClient, streams: list[Stream]) -> None:
     """Python calls no __exit__ after an __enter__ that raised."""
     watch = vault.watch(after="no cursor")
     with pytest.raises(InvalidRequestError), watch:
         pass
-    assert [sock for sock in watch._transport.sockets if sock.fileno() != -1] == []
+    assert streams and not still_open(streams)
 
 
 def test_another_thread_ends_it(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -232,7 +233,7 @@ def test_a_blocked_agent_is_told(cluster: DevCluster, become: Callable[..., str]
 
 
 def state(after: str = "") -> WatchState:
-    return WatchState(Query(), BaseTransport(Nodes((("a", 1), ("b", 2))), Declared(), 30.0), after, False)
+    return WatchState(Query(), BaseTransport(private((("a", 1), ("b", 2))), Declared(), 30.0), after, False)
 
 
 def event(kind: str, cursor: str, path: str = "") -> bytes:
@@ -268,9 +269,10 @@ def test_the_last_bookmark_says_when_to_resume() -> None:
 
 def test_endings() -> None:
     c = state()
-    _, full = c.request()
+    c.request()
+    full = c._shared.nodes.addresses[0]
     assert c.pause(ThrottledError("no", reason="TOO_MANY_STREAMS")) == 0
-    assert c.request()[1] != full
+    assert c._shared.nodes.addresses[0] != full
     for err in (HexrError("no", reason="BLOCKED"), ThrottledError("no", reason="TOO_MANY_STREAMS")):
         c.request()
         with pytest.raises(HexrError):  # before it has begun there is nothing to go on with

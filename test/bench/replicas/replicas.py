@@ -12,6 +12,10 @@ import time
 from typing import Any
 
 from hexr import HexrError, VaultClient
+from hexr._net import cluster
+
+# Each replica stands for a process, so its client shares nothing with the others.
+vars(cluster)["shared"] = cluster.private
 
 events: queue.SimpleQueue[dict[str, object]] = queue.SimpleQueue()
 

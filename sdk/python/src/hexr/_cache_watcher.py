@@ -11,9 +11,9 @@ from typing import Any
 from . import _fork, _threads
 from ._cache import Cache
 from ._events import Change, Query
-from ._retry import backoff
+from ._net.retry import backoff
+from ._net.wire import BaseTransport
 from ._sync.watch import Watch
-from ._wire import BaseTransport
 from .errors import HexrError
 
 _log = logging.getLogger("hexr")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import re
 import sys
@@ -48,6 +49,7 @@ def addresses(base_url: str | None) -> tuple[Address, ...]:
     return found
 
 
+@functools.lru_cache  # parsing would be half of the cost of a new client
 def address(text: str) -> Address:
     try:
         url = urlsplit(text if "://" in text else f"hexr://{text}")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -13,17 +14,16 @@ from urllib.parse import urlencode
 
 from . import _api
 from ._api import Request
-from ._config import Address
-from ._retry import Tries, backoff, transient
+from ._net.retry import Tries, backoff, transient
 from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 
 if TYPE_CHECKING:
-    from ._wire import BaseTransport
+    from ._net.wire import BaseTransport
 
 SILENCE = 7.0  # a node gives a bookmark every 2 s: after that long its watch is dead
 _MAX_EVENT = 1 << 16
 _RETRY = re.compile(rb"^retry: (\d{1,6})$", re.MULTILINE)  # milliseconds
-_STALLED_AFTER = 8  # tries, whose pauses add up to about five seconds
+_STALLED_AFTER = 5.0  # seconds
 
 _KINDS = ("bookmark", "resync", "put", "delete", "undelete", "destroy", "rotate", "overdue")
 # A stream that has ended may still count for a while.
@@ -78,7 +78,7 @@ class WatchState:
         self._node_answered = False  # an event came from this node
         self._tries: Tries | None = None
         self._pauses = 0  # since a node last answered
-        self._node = shared.nodes.addresses[0]
+        self._resuming_since = 0.0
         self.restart()
 
     def restart(self) -> None:
@@ -87,14 +87,15 @@ class WatchState:
         self._retry = 0.0  # seconds that this node asks for before the next try
         self._received: deque[Change | HexrError] = deque()
 
-    def request(self) -> tuple[Request[None], Address]:
-        """What to ask, and which node."""
+    def request(self) -> tuple[Request[None], Tries]:
+        """What to ask, and within which limits."""
         self.restart()
         self._node_answered = False
-        if self._tries is None:
+        if self._tries is None or self.begun:
             self._tries = self._shared.tries()
-        self._node = self._shared.nodes.addresses[0] if self.begun else self._tries.node
-        return self._query.request(self.cursor), self._node
+        if self.begun:  # it resumes without end, and only needs to notice that it has stalled
+            self._tries.deadline = time.monotonic() + SILENCE
+        return self._query.request(self.cursor), self._tries
 
     def feed(self, chunk: bytes) -> HexrError | None:
         """Takes what a node sent; none is the end of its stream."""
@@ -126,21 +127,23 @@ class WatchState:
         """The seconds until the next try; raises err where that would not go better."""
         nodes = self._shared.nodes
         if not self.begun and err.reason == "TOO_MANY_STREAMS" and self._pauses < len(nodes.addresses) - 1:
-            nodes.failed(self._node)  # another node may have room
+            nodes.leave(nodes.epoch)  # another node may have room
             self._tries, self._pauses = None, self._pauses + 1
             return 0.0
         if not self.begun and self._tries is not None:
             return self._tries.pause(err)
         if not _may_resume(err):
             raise err
-        if not (self._node_answered and self._shared.nodes.may_be_balancer(self._node)):
-            self._shared.nodes.failed(self._node)
+        if err.reason != _api.NOT_REACHED:
+            nodes.leave(nodes.epoch)
+        if self._node_answered:
+            self._resuming_since = time.monotonic() + self._retry
         self._pauses = 0 if self._node_answered else self._pauses + 1
-        return max(backoff(self._pauses, first=0.02, longest=2.0), self._retry, self._shared.nodes.records.pause())
+        return max(backoff(self._pauses, first=0.02, longest=2.0), self._retry)
 
     def is_stalled(self) -> bool:
-        """Whether resuming has failed more often than a failover explains."""
-        return self._pauses >= _STALLED_AFTER
+        """Whether resuming has failed for longer than a failover explains."""
+        return self.begun and time.monotonic() - self._resuming_since >= _STALLED_AFTER
 
 
 def _may_resume(err: HexrError) -> bool:

@@ -18,7 +18,7 @@ NODE = "hexr-secrets.invalid"  # nobody asks for its address
 
 
 class MemoryTransport:
-    """A `_wire.LocalTransport` with the secrets of one agent. It answers as a node does, in JSON."""
+    """A `wire.LocalTransport` with the secrets of one agent. It answers as a node does, in JSON."""
 
     def __init__(self) -> None:
         self._secrets: dict[str, dict[str, Any]] = {}

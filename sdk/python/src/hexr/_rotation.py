@@ -14,7 +14,7 @@ from . import _annotations, _api
 from ._api import Duration, Request, duration
 from ._apply import exit_status
 from ._deprecated import RotationOptions
-from ._retry import transient
+from ._net.retry import transient
 from ._secret import Secret
 from .errors import HexrError, InvalidRequestError, UnavailableError, VerifyError
 

@@ -17,7 +17,7 @@ from . import _deprecated, _fork, _threads
 from ._api import Duration
 from ._apply import newest
 from ._events import Change
-from ._retry import backoff
+from ._net.retry import backoff
 from ._rotation import Apply, Generate, NotDue, Plan, Rotated, Verify
 from ._sync.apply import refuse_provisioner
 from ._sync.client import VaultClient

@@ -4,13 +4,15 @@ for threads: what stands in `_async` is written with these, and `_sync` is gener
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import importlib
 import inspect
 import socket
 from collections.abc import Callable, Coroutine
+from concurrent.futures import Future
 from typing import Any, TypeVar
 
 import anyio
-import anyio.abc
 import anyio.to_thread
 
 T = TypeVar("T")
@@ -18,38 +20,32 @@ T = TypeVar("T")
 Lock = anyio.Lock
 sleep = anyio.sleep
 
-
-class Socket:
-    """A TCP connection. It raises OSError, which includes TimeoutError."""
-
-    def __init__(self, stream: anyio.abc.SocketStream) -> None:
-        self._stream = stream
-        self.raw = stream.extra(anyio.abc.SocketAttribute.raw_socket)
-
-    async def read(self, size: int, timeout: float) -> bytes:
-        try:
-            with anyio.fail_after(timeout):
-                return await self._stream.receive(size)
-        except anyio.EndOfStream:
-            return b""
-        except (anyio.BrokenResourceError, anyio.ClosedResourceError) as err:
-            raise ConnectionError from err
-
-    async def write(self, data: bytes, timeout: float) -> None:
-        try:
-            with anyio.fail_after(timeout):
-                await self._stream.send(data)
-        except (anyio.BrokenResourceError, anyio.ClosedResourceError) as err:
-            raise ConnectionError from err
-
-    async def aclose(self) -> None:
-        with shielded():
-            await self._stream.aclose()
+# anyio 4.7 renamed these.
+_wait_readable = getattr(anyio, "wait_readable", None) or anyio.wait_socket_readable
+_wait_writable = getattr(anyio, "wait_writable", None) or anyio.wait_socket_writable
 
 
-async def connect(host: str, port: int, timeout: float) -> Socket:
-    with anyio.fail_after(timeout):
-        return Socket(await anyio.connect_tcp(host, port))
+async def wait_for_socket(raw: socket.socket, writing: bool, timeout: float) -> None:
+    """Returns when the socket is ready, or after the timeout."""
+    with anyio.move_on_after(timeout):
+        await (_wait_writable if writing else _wait_readable)(raw)
+
+
+async def wait_for_future(future: Future[Any], timeout: float) -> None:
+    """Returns when any thread has completed the future, or after the timeout."""
+    done = anyio.Event()
+    try:
+        call_soon: Callable[..., object] = asyncio.get_running_loop().call_soon_threadsafe
+    except RuntimeError:
+        call_soon = importlib.import_module("trio").lowlevel.current_trio_token().run_sync_soon
+
+    def wake(_: object) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop has ended
+            call_soon(done.set)
+
+    future.add_done_callback(wake)
+    with anyio.move_on_after(timeout):
+        await done.wait()
 
 
 class Semaphore:
@@ -109,7 +105,7 @@ class Background:
 
 
 def here() -> object:
-    """The event loop, to which connections belong."""
+    """The running event loop."""
     try:
         return asyncio.get_running_loop()
     except RuntimeError:
@@ -126,12 +122,6 @@ async def in_thread(function: Callable[..., T], *args: Any) -> T:
     return await anyio.to_thread.run_sync(function, *args)
 
 
-async def look_up(host: str, timeout: float) -> list[str]:
-    """The IP addresses of a name, or an OSError."""
-    with anyio.fail_after(timeout):
-        return [str(record[4][0]) for record in await anyio.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
-
-
 async def result(given: Any) -> Any:
     """What a function of the user's returned, which may be a coroutine function."""
     return await given if inspect.isawaitable(given) else given
@@ -140,12 +130,3 @@ async def result(given: Any) -> Any:
 def shielded() -> anyio.CancelScope:
     """A context that is left when its body is done, also by a cancelled task."""
     return anyio.CancelScope(shield=True)
-
-
-async def interrupt(stream: Socket) -> None:
-    """Ends a connection, also for the task that reads from it."""
-    await stream.aclose()
-
-
-def when_collected(obj: object, close: Callable[[], object]) -> None:
-    """Nothing: an event loop's connections can't be closed without it."""

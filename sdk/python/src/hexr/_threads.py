@@ -9,18 +9,18 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import inspect
+import selectors
 import socket
 import threading
 import time
-import weakref
 from collections.abc import Callable
+from concurrent.futures import Future
 from typing import Any, TypeVar
 
 T = TypeVar("T")
 
 Semaphore = threading.Semaphore
 Event = threading.Event
-when_collected = weakref.finalize
 shielded = contextlib.nullcontext
 
 
@@ -44,29 +44,25 @@ class Thread(threading.Thread):
         threading.current_thread()  # registers it again after a fork; otherwise threading prints a KeyError
 
 
-class Socket:
-    """A TCP connection. It raises OSError, which includes TimeoutError."""
-
-    def __init__(self, raw: socket.socket) -> None:
-        self.raw = raw
-
-    def read(self, size: int, timeout: float) -> bytes:
-        self.raw.settimeout(timeout)
-        return self.raw.recv(size)
-
-    def write(self, data: bytes, timeout: float) -> None:
-        self.raw.settimeout(timeout)
-        self.raw.sendall(data)
-
-    def close(self) -> None:
-        self.raw.close()
+def start(name: str, function: Callable[[], object]) -> None:
+    """Runs a function in a daemon thread. An interpreter that shuts down starts none, so the caller then runs it."""
+    try:
+        Thread(target=function, name=name, daemon=True).start()
+    except RuntimeError:
+        function()
 
 
-def connect(host: str, port: int, timeout: float) -> Socket:
-    raw = socket.create_connection((host, port), timeout)
-    with contextlib.suppress(OSError):  # macOS refuses this after a reset, which the first write reports
-        raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    return Socket(raw)
+def wait_for_socket(raw: socket.socket, writing: bool, timeout: float) -> None:
+    """Returns when the socket is ready or closed, or after the timeout."""
+    with contextlib.suppress(ValueError), selectors.DefaultSelector() as selector:
+        selector.register(raw, selectors.EVENT_WRITE if writing else selectors.EVENT_READ)
+        selector.select(timeout)
+
+
+def wait_for_future(future: Future[Any], timeout: float) -> None:
+    """Returns when any thread has completed the future, or after the timeout."""
+    with contextlib.suppress(TimeoutError):
+        future.exception(timeout)
 
 
 class Background:
@@ -85,7 +81,7 @@ class Background:
 
 
 def here() -> object:
-    """Connections belong to the process."""
+    """Threads have no event loop."""
     return None
 
 
@@ -96,11 +92,6 @@ def has_ended(loop: object) -> bool:
 def in_thread(function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks. A synchronous caller has its own thread for that."""
     return function(*args)
-
-
-def look_up(host: str, timeout: float) -> list[str]:
-    """The IP addresses of a name, or an OSError. A thread can't be interrupted, so the resolver's own timeout counts."""
-    return [str(record[4][0]) for record in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
 
 
 def result(given: Any) -> Any:
@@ -114,9 +105,3 @@ def result(given: Any) -> Any:
         return asyncio.run(asyncio.wait_for(given, None))
     with ThreadPoolExecutor(1) as thread:  # this thread has a loop already, as in a notebook
         return thread.submit(contextvars.copy_context().run, asyncio.run, asyncio.wait_for(given, None)).result()
-
-
-def interrupt(stream: Socket) -> None:
-    """Ends a connection, also for the thread that reads from it."""
-    with contextlib.suppress(OSError):
-        stream.raw.shutdown(socket.SHUT_RDWR)

@@ -37,10 +37,11 @@ def hexr_secrets(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 
     What the test puts, it gets. Scopes, watches, versions and rotations need a cluster: ``hexr_vault``.
     """
-    from . import _memory, _wire
+    from . import _memory
+    from ._net import wire
 
     memory = _memory.MemoryTransport()
-    monkeypatch.setattr(_wire, "local", memory)
+    monkeypatch.setattr(wire, "local", memory)
     monkeypatch.setenv("HEXR_ADDR", f"{_memory.NODE}:{next(_numbers)}")  # the process's own clients are new, too
     return memory.add
 

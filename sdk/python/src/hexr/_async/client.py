@@ -30,7 +30,7 @@ from .. import (
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
-from .._retry import backoff
+from .._net.retry import backoff
 from .._roles import placeholders
 from .._roles.clients import ClientRole
 from .._rotation import Apply, AsyncGenerate, Plan, Rotated, Verify
@@ -70,7 +70,8 @@ class AsyncVaultClient:
         the running role. One created inside a role keeps it, and gives other named roles only shared secrets.
 
     Every method may raise IdentityError, AccessDeniedError, UnavailableError and ThrottledError; all are HexrErrors.
-    Connections are made when needed and kept. It serves one event loop at a time, of asyncio or trio.
+    A client is cheap, because it borrows the connections of its process.
+    It serves one event loop at a time, of asyncio or trio.
     """
 
     def __init__(
@@ -406,17 +407,17 @@ class AsyncVaultClient:
 
     async def health(self) -> dict[str, str]:
         """What a node says of itself: ``{"status": "ok"}``, or why not."""
-        return await self._transport.call(_api.health())
+        return await self._session().health_transport().call(_api.health())
 
     async def close(self) -> None:
-        """Closes the connections and the watches. A later call makes new connections."""
+        """Closes the watches, including the cache's. Idle connections stay with the process, and the client stays usable."""
         for watch in list(self._watches):
             await watch.close()
         for session in list(self._sessions.values()):
             await session.close()
 
     def _session(self) -> AsyncSession:
-        """The connections and the cache for the running code."""
+        """The transport and the cache for the running code."""
         declared = self._declared
         return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from types import TracebackType
 from typing import Any
@@ -10,12 +9,13 @@ from typing import Any
 from .. import _fork, _tasks, _whoami
 from .._cache import Cache
 from .._events import SILENCE, Change, Query, WatchState
-from .._retry import Nodes
+from .._net.cluster import Cluster
+from .._net.connection import Connection
+from .._net.nodes import Nodes
+from .._net.wire import NO_ANSWER, failure
 from .._spiffe import Declared
-from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
-from .connection import AsyncConnection
-from .transport import AsyncTransport
+from .transport import AsyncTransport, complete
 
 
 class AsyncWatch:
@@ -41,17 +41,16 @@ class AsyncWatch:
         self._stalled = stalled  # is told why the watch cannot resume
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
-        self._transport = AsyncTransport(nodes.copy(), declared, timeout, _whoami.ask)
+        self._transport = AsyncTransport(Cluster(nodes.copy()), declared, timeout, _whoami.ask)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _tasks.Event()
         self._ahead: Change | None = None  # came while it was entered
         self._forget()
         _fork.register(self)
-        _tasks.when_collected(self, self._transport.close)
 
     def _forget(self) -> None:
         self._lock = _tasks.Lock()
-        self._connection: AsyncConnection | None = None
+        self._connection: Connection | None = None
 
     @property
     def cursor(self) -> str:
@@ -89,10 +88,10 @@ class AsyncWatch:
         self._closed.set()
         connection = self._connection
         if not self._lock.locked():
-            await self._drop()
-            await self._transport.close()
+            self._drop()
         elif connection is not None:  # who reads sees the end, and tidies up
-            await _tasks.interrupt(connection.socket)
+            connection.stream.interrupt()
+        self._transport.cluster.close()
 
     def forked(self) -> None:
         closed, self._closed = self._closed.is_set(), _tasks.Event()
@@ -112,20 +111,18 @@ class AsyncWatch:
                 if err is not None:
                     await self._recover(err)
         except BaseException as err:  # interrupted or cancelled: the stream is of no use any more
-            await self._drop()
+            self._drop()
             if isinstance(err, HexrError):
                 self._closed.set()
-                await self._transport.close()
+                self._transport.cluster.close()
             raise
-        await self._drop()
-        await self._transport.close()
+        self._drop()
+        self._transport.cluster.close()
         return None
 
     async def _recover(self, err: HexrError) -> None:
         """Leaves a stream that has failed, and waits for the next try. Raises err if there is none."""
-        if self._connection is not None and not self._closed.is_set():
-            self._transport.nodes.records.leave(self._connection.record)
-        await self._drop()
+        self._drop()
         if not self._closed.is_set():
             pause = self._state.pause(err)
             if self._stalled is not None and self._state.is_stalled():
@@ -142,13 +139,12 @@ class AsyncWatch:
             if self._closed.is_set():
                 return None
         try:
-            with until(time.monotonic() + SILENCE):
-                chunk = await self._connection.read()
+            chunk = await complete(self._connection.read, self._connection.stream, SILENCE)
         except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)
 
-    async def _drop(self) -> None:
+    def _drop(self) -> None:
         connection, self._connection = self._connection, None
         if connection is not None:
-            await connection.aclose()
+            connection.close()

@@ -70,9 +70,10 @@ def _innermost(function: Any) -> Agent | None:
 
 def check_identity(agent: Agent) -> None:
     """Raises IdentityError unless the process is the agent. This is also where a process learns that it has several roles."""
-    from .. import _identity, _whoami, _wire
+    from .. import _identity, _whoami
+    from .._net import wire
 
-    if _wire.local is not None:
+    if wire.local is not None:
         return
     source = _identity.source()
     with _context.entered(agent):
@@ -95,7 +96,8 @@ def _in_event_loop() -> bool:
 
 
 def _check_waits(agent: Agent) -> bool:
-    from .. import _identity, _wire
+    from .. import _identity
+    from .._net import wire
 
     with _context.entered(agent):
-        return _wire.local is None and not _identity.source().ready(_context.declare())
+        return wire.local is None and not _identity.source().ready(_context.declare())

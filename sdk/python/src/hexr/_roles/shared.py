@@ -6,14 +6,13 @@ nothing, where a role has a secret of its own. Only that role can see so, which 
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import functools
 from collections.abc import Iterable
 
-from .. import _api, _config, _identity, _whoami, _wire
+from .. import _api, _config, _identity, _whoami
 from .._config import Address
-from .._retry import Nodes
+from .._net import cluster, wire
 from .._spiffe import Declared, Identity
 from .._sync.transport import Transport
 from ..errors import AccessDeniedError, IdentityError, NotFoundError
@@ -45,21 +44,22 @@ class SharedOnly:
                 raise self._refusal(path)
 
     def _roles(self) -> list[Identity]:
-        if _wire.local is not None:
+        if wire.local is not None:
             return []
         source = _identity.source()
-        source.svid(self._declared, functools.partial(_whoami.ask, nodes=Nodes(self._nodes())))
+        source.svid(self._declared, functools.partial(_whoami.ask, asked=self._cluster()))
         roles = [it for it in source.identities() if any(role.matches(it.taken_for) for role in self._declared.barred)]
         agent = Declared(self._declared.tenant, self._declared.agent)
         return [role for role in roles if agent.matches(role.taken_for)] if len(roles) > 1 else []
 
     def _owns(self, role: Identity, path: str) -> bool:
+        transport = Transport(self._cluster(), Declared(role.tenant, role.agent, role.role), self._timeout, _whoami.ask)
         with contextlib.suppress(NotFoundError, AccessDeniedError):  # a blocked role does not stop the others
-            return _is_of_a_role(_transport(self._nodes(), role, self._timeout).call(_api.scope_of(path)))
+            return _is_of_a_role(transport.call(_api.scope_of(path)))
         return False
 
-    def _nodes(self) -> tuple[Address, ...]:
-        return self._addresses or _config.addresses(None)
+    def _cluster(self) -> cluster.Cluster:
+        return cluster.shared(self._addresses or _config.addresses(None))
 
     def _refusal(self, path: str) -> IdentityError:
         is_bare = self._declared == self._declared.without_role()
@@ -70,16 +70,9 @@ def check_placeholder(path: str, declared: Declared) -> None:
     """Raises IdentityError if the secret is barred, or the process lacks the role. No node sees who asks for a placeholder."""
     if declared.barred:
         SharedOnly(declared).check(None, [path])
-    elif _wire.local is None and _identity.known(declared) is None:
+    elif wire.local is None and _identity.known(declared) is None:
         _identity.source().svid(declared, _whoami.ask)
 
 
 def _is_of_a_role(scope: str) -> bool:
     return not scope.endswith("*")
-
-
-@functools.cache
-def _transport(addresses: tuple[Address, ...], role: Identity, timeout: float | None) -> Transport:
-    transport = Transport(Nodes(addresses), Declared(role.tenant, role.agent, role.role), timeout, _whoami.ask)
-    atexit.register(transport.close)
-    return transport

@@ -31,7 +31,7 @@ from .. import (
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
-from .._retry import backoff
+from .._net.retry import backoff
 from .._roles import placeholders
 from .._roles.clients import ClientRole
 from .._rotation import Apply, Generate, Plan, Rotated, Verify
@@ -71,7 +71,8 @@ class VaultClient:
         the running role. One created inside a role keeps it, and gives other named roles only shared secrets.
 
     Every method may raise IdentityError, AccessDeniedError, UnavailableError and ThrottledError; all are HexrErrors.
-    Connections are made when needed and kept. Safe over threads, fork and spawn.
+    A client is cheap, because it borrows the connections of its process.
+    Safe over threads, fork and spawn.
     """
 
     def __init__(
@@ -407,17 +408,17 @@ class VaultClient:
 
     def health(self) -> dict[str, str]:
         """What a node says of itself: ``{"status": "ok"}``, or why not."""
-        return self._transport.call(_api.health())
+        return self._session().health_transport().call(_api.health())
 
     def close(self) -> None:
-        """Closes the connections and the watches. A later call makes new connections."""
+        """Closes the watches, including the cache's. Idle connections stay with the process, and the client stays usable."""
         for watch in list(self._watches):
             watch.close()
         for session in list(self._sessions.values()):
             session.close()
 
     def _session(self) -> Session:
-        """The connections and the cache for the running code."""
+        """The transport and the cache for the running code."""
         declared = self._declared
         return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
 

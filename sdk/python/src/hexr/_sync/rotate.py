@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from .. import _threads
 from .._apply import how_to_finish, with_advice
-from .._retry import transient
+from .._net.retry import transient
 from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import (

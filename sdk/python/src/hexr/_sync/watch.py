@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from types import TracebackType
 from typing import Any
@@ -11,12 +10,13 @@ from typing import Any
 from .. import _fork, _threads, _whoami
 from .._cache import Cache
 from .._events import SILENCE, Change, Query, WatchState
-from .._retry import Nodes
+from .._net.cluster import Cluster
+from .._net.connection import Connection
+from .._net.nodes import Nodes
+from .._net.wire import NO_ANSWER, failure
 from .._spiffe import Declared
-from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
-from .connection import Connection
-from .transport import Transport
+from .transport import Transport, complete
 
 
 class Watch:
@@ -42,13 +42,12 @@ class Watch:
         self._stalled = stalled  # is told why the watch cannot resume
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
-        self._transport = Transport(nodes.copy(), declared, timeout, _whoami.ask)
+        self._transport = Transport(Cluster(nodes.copy()), declared, timeout, _whoami.ask)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
         self._ahead: Change | None = None  # came while it was entered
         self._forget()
         _fork.register(self)
-        _threads.when_collected(self, self._transport.close)
 
     def _forget(self) -> None:
         self._lock = _threads.Lock()
@@ -91,9 +90,9 @@ class Watch:
         connection = self._connection
         if not self._lock.locked():
             self._drop()
-            self._transport.close()
         elif connection is not None:  # who reads sees the end, and tidies up
-            _threads.interrupt(connection.socket)
+            connection.stream.interrupt()
+        self._transport.cluster.close()
 
     def forked(self) -> None:
         closed, self._closed = self._closed.is_set(), _threads.Event()
@@ -116,16 +115,14 @@ class Watch:
             self._drop()
             if isinstance(err, HexrError):
                 self._closed.set()
-                self._transport.close()
+                self._transport.cluster.close()
             raise
         self._drop()
-        self._transport.close()
+        self._transport.cluster.close()
         return None
 
     def _recover(self, err: HexrError) -> None:
         """Leaves a stream that has failed, and waits for the next try. Raises err if there is none."""
-        if self._connection is not None and not self._closed.is_set():
-            self._transport.nodes.records.leave(self._connection.record)
         self._drop()
         if not self._closed.is_set():
             pause = self._state.pause(err)
@@ -143,8 +140,7 @@ class Watch:
             if self._closed.is_set():
                 return None
         try:
-            with until(time.monotonic() + SILENCE):
-                chunk = self._connection.read()
+            chunk = complete(self._connection.read, self._connection.stream, SILENCE)
         except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)

@@ -1,0 +1,173 @@
+"""The connections of one SVID to one cluster."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import threading
+import time
+from collections import deque
+from collections.abc import Generator
+from concurrent.futures import Future
+
+from .. import _fork, _threads
+from .._identity import Svid
+from .connection import Connection
+from .nodes import Nodes
+from .race import Race
+
+MAX_IDLE = 64
+
+Claim = Future[Connection]
+
+
+class Pool:
+    """Lends connections in the order of the claims. While a claim waits, a thread makes new ones, one at a time.
+    Safe over threads."""
+
+    def __init__(self, nodes: Nodes, svid: Svid) -> None:
+        self.svid, self._nodes = svid, nodes
+        self.claimed_at = time.monotonic()
+        self.epoch: int | None = None  # of its newest connection
+        self._connected_at = -math.inf
+        self._max_idle = MAX_IDLE
+        self._reset()
+        _fork.register(self)
+
+    def _reset(self) -> None:
+        self._lock = threading.RLock()  # the garbage collector may close a watch's pool in any thread
+        self._idle: deque[Connection] = deque()  # the oldest first
+        self._claims: deque[Claim] = deque()
+        self._silent: set[Connection] = set()  # lent, and being probed
+        self._race: Race | None = None
+
+    def claim(self) -> Claim:
+        """Asks for a connection. The caller must give it back, or withdraw the claim."""
+        claim = Claim()
+        with self._lock:
+            self.claimed_at = time.monotonic()
+            if connection := self._take_idle():
+                claim.set_result(connection)
+                return claim
+            self._claims.append(claim)
+        self._start_race()
+        return claim
+
+    def withdraw(self, claim: Claim) -> None:
+        with self._lock:
+            if claim in self._claims:
+                self._claims.remove(claim)
+            elif claim.done() and claim.exception() is None:
+                self.give_back(claim.result())
+
+    def give_back(self, connection: Connection) -> None:
+        """Closes the connection, unless another call can use it."""
+        with self._lock:
+            if self._is_current(connection):
+                self._pass_on(connection)
+            else:
+                connection.close()
+
+    @contextlib.contextmanager
+    def probing(self, silent: Connection) -> Generator[None]:
+        """Races for a new connection while the caller keeps waiting for a silent one. If another node wins, the silent one
+        is interrupted. A node that only waits for a quorum wins itself, since it still answers handshakes."""
+        with self._lock:
+            has_answered_since = silent.epoch == self.epoch and self._connected_at > silent.stream.active_at
+            if not has_answered_since:
+                self._silent.add(silent)
+        try:
+            self._start_race()
+            yield
+        finally:
+            with self._lock:
+                self._silent.discard(silent)
+
+    def why_none(self) -> OSError:
+        """Why a claim is still waiting."""
+        race = self._race
+        return TimeoutError() if race is not None and race.is_under_way() else ConnectionError()
+
+    def retire(self) -> None:
+        """From now on it keeps no idle connection. Calls that already use it continue."""
+        with self._lock:
+            self._max_idle = 0
+            self._trim()
+
+    def close(self) -> None:
+        """Retires it, and fails the claims that wait."""
+        with self._lock:
+            self.retire()
+            self._fail(ConnectionAbortedError())
+            if self._race is not None:
+                self._race.cancel()
+
+    def forked(self) -> None:
+        if self._race is not None:
+            self._race.cancel()  # a greenlet survives the fork
+        self._reset()
+
+    def _is_current(self, connection: Connection) -> bool:
+        return connection.epoch == self._nodes.epoch and connection.is_reusable()
+
+    def _take_idle(self) -> Connection | None:
+        while self._idle:
+            connection = self._idle.pop()
+            if self._is_current(connection):
+                if connection.is_open():
+                    return connection
+                if connection.has_served:  # that is how a stopping node sheds its clients
+                    self._nodes.leave(connection.epoch)
+            connection.close()
+        return None
+
+    def _pass_on(self, connection: Connection) -> None:
+        if self._claims:
+            self._claims.popleft().set_result(connection)
+        else:
+            self._idle.append(connection)
+            self._trim()
+
+    def _trim(self) -> None:
+        while self._idle:
+            if len(self._idle) <= self._max_idle and self._is_current(self._idle[0]):
+                return
+            self._idle.popleft().close()
+
+    def _fail(self, err: Exception) -> None:
+        self._silent.clear()
+        while self._claims:
+            self._claims.popleft().set_exception(err)
+
+    def _is_wanted(self) -> bool:
+        return bool(self._claims or self._silent)
+
+    def _start_race(self) -> None:
+        with self._lock:
+            if self._race is not None or not self._is_wanted():
+                return
+            self._race = race = Race(self._nodes, self.svid)
+        _threads.start("hexr-connect", lambda: self._run(race))
+
+    def _run(self, race: Race) -> None:
+        result: Connection | Exception | None
+        try:
+            result = race.run(self._is_wanted)
+        except Exception as err:
+            result = err
+        with self._lock:
+            if self._race is not race:  # in a forked child
+                return
+            self._race = None
+            if isinstance(result, Exception):
+                self._fail(result)
+            elif result is not None:
+                self._add(result)
+        self._start_race()
+
+    def _add(self, winner: Connection) -> None:
+        self.epoch, self._connected_at = winner.epoch, time.monotonic()
+        while self._silent:
+            if (silent := self._silent.pop()).record != winner.record:
+                silent.stream.interrupt()
+        self._pass_on(winner)

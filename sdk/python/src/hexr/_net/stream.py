@@ -1,0 +1,108 @@
+"""TLS to a node, over a socket that never blocks."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import ssl
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import TypeVar
+
+from .. import _fork
+from .._config import Address
+from .._identity import Svid
+from .._spiffe import is_node
+from .._tls import peer_ids
+
+T = TypeVar("T")
+
+_CHUNK = 64 << 10  # bytes
+
+
+class Stream:
+    """A method that would wait raises BlockingIOError. Its caller waits for `raw`, as `is_writing` says, and calls it again.
+
+    OpenSSL sees only memory buffers, so that a fork can wait for it (_fork.no_fork).
+    """
+
+    def __init__(self, record: Address, svid: Svid) -> None:
+        """Begins to connect."""
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._unsent = b""
+        self._cluster_domain = svid.cluster_domain
+        self.accepted = False  # TCP's handshake is done
+        self.active_at = time.monotonic()  # when bytes last moved
+        with _fork.no_fork():
+            self._tls = svid.tls.wrap_bio(self._incoming, self._outgoing)
+            self.raw = socket.socket(socket.AF_INET6 if ":" in record[0] else socket.AF_INET)
+            _fork.register(self)
+        self.raw.setblocking(False)
+        self.raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with contextlib.suppress(BlockingIOError):
+            self.raw.connect(record)
+
+    @property
+    def is_writing(self) -> bool:
+        return bool(self._unsent) or not self.accepted
+
+    def handshake(self) -> None:
+        """Also checks that the server is a node. Call it only once the socket is ready."""
+        if code := self.raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
+        self.accepted = True
+        self._complete(self._tls.do_handshake)
+        self._flush()
+        with _fork.no_fork():
+            ids = peer_ids(self._tls.getpeercert())
+        if len(ids) != 1 or not is_node(ids[0], self._cluster_domain):
+            raise ssl.SSLCertVerificationError("not a hexrd node of the trust domain")
+
+    def write(self, data: bytes) -> None:
+        """Only buffers the data. The next read sends it."""
+        while data:
+            data = data[self._tls.write(data) :]
+
+    def read(self) -> bytes:
+        try:
+            return self._complete(partial(self._tls.read, _CHUNK))
+        except ssl.SSLEOFError:  # as SSLSocket has it; HTTP says where an answer ends
+            return b""
+
+    def _complete(self, step: Callable[[], T]) -> T:
+        while True:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                return step()
+            self._flush()
+            if data := self.raw.recv(_CHUNK):
+                self._incoming.write(data)
+            else:
+                self._incoming.write_eof()
+            self.active_at = time.monotonic()
+
+    def _flush(self) -> None:
+        self._unsent += self._outgoing.read()
+        try:
+            while self._unsent:
+                self._unsent = self._unsent[self.raw.send(self._unsent) :]
+                self.active_at = time.monotonic()
+        except ConnectionError:  # a node may refuse a request without reading all of it
+            self._unsent = b""
+
+    def interrupt(self) -> None:
+        """Wakes the thread or task that waits for it. That one sees the end of the stream, and closes it."""
+        with contextlib.suppress(OSError):
+            self.raw.shutdown(socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self.raw.close()
+
+    def __del__(self) -> None:
+        """No client owns an idle connection, so it must not cause a ResourceWarning."""
+        if hasattr(self, "raw"):
+            self.close()
+
+    def forked(self) -> None:
+        self.close()  # the child's descriptor only: the parent's connection stays open
