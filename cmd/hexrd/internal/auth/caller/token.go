@@ -57,13 +57,18 @@ func (c Caller) Identities(ctx context.Context) ([]spiffeid.ID, error) {
 	if err != nil {
 		return nil, errNoSVIDs
 	}
-	all := []spiffeid.ID{cmp.Or(c.id, ids[0])}
+	own := cmp.Or(c.id, ids[0])
+	return append([]spiffeid.ID{own}, possibleRoles(own, ids)...), nil
+}
+
+// possibleRoles returns those of ids that may be other roles of the program that has own.
+func possibleRoles(own spiffeid.ID, ids []spiffeid.ID) (others []spiffeid.ID) {
 	for _, id := range ids {
-		if id != all[0] && id.MemberOf(all[0].TrustDomain()) && classOf(id.Path()) == Agent {
-			all = append(all, id)
+		if id != own && id.MemberOf(own.TrustDomain()) && classOf(id.Path()) == Agent {
+			others = append(others, id)
 		}
 	}
-	return all, nil
+	return others
 }
 
 // fetchIDs returns at least one ID, in the Workload API's order. Its error may quote an identity, so do not print it.

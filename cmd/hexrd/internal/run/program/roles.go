@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
@@ -14,7 +16,8 @@ import (
 
 // role is an identity under which the program uses secrets.
 type role struct {
-	id      hexrv1.ID // after identity rules; set only in the dev cluster, or if the process has several SVIDs
+	id      hexrv1.ID   // after identity rules; set only in the dev cluster, or if the process may have several roles
+	svid    spiffeid.ID // zero for the first role
 	client  *client.Client
 	token   func(ctx context.Context, audience string) (string, error)
 	secrets agentSecrets
@@ -31,45 +34,57 @@ func dialRole(ctx context.Context, who caller.Caller) (*role, error) {
 	return &role{client: c, token: who.Token}, err
 }
 
-// dialRoles connects as the process's first identity and its others. If the user chose them, as in the dev cluster, every agent counts.
-// Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
+// dialRoles connects as the process's first identity, and as its other roles.
 func (a *Access) dialRoles(ctx context.Context) error {
 	first, err := dialRole(ctx, a.Agent.Caller)
 	if err != nil {
 		return err
 	}
 	a.roles = roles{first}
-	a.otherIDs, err = a.Agent.OtherIdentities(ctx)
-	if err != nil || len(a.otherIDs) == 0 || a.cfg.Nested.OneRole {
+	others, err := a.Agent.OtherIdentities(ctx)
+	if err != nil || len(others) == 0 || a.cfg.Nested.OneRole {
 		return err
 	}
-	chosen := len(a.cfg.Roles) > 0 || a.inDev()
 	if err := first.identify(ctx); err != nil {
 		return err
 	}
 	if len(a.cfg.Only) > 0 && (a.cfg.Inherited && a.inDev() || a.cfg.Nested.Proxy != "") && strings.HasSuffix(first.id.Path, "/main") {
 		return nil // a project's recorded roles, which follow main, never apply with --only
 	}
-	for _, svid := range a.otherIDs {
-		r, err := dialRole(ctx, a.Agent.As(svid))
+	for _, svid := range others {
+		r, err := a.dialNewRole(ctx, a.roles, svid)
 		if err != nil {
 			return err
 		}
-		err = r.identify(ctx)
-		known := slices.ContainsFunc(a.roles, func(other *role) bool { return other.id == r.id })
-		if r.id.Agent != "" && !known && (chosen || r.id.Scope() == first.id.Scope()) {
+		if r != nil {
 			a.roles = append(a.roles, r)
-			continue
-		}
-		_ = r.client.Close()
-		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
-		id := hexrv1.SplitID(svid.String())
-		unrelated := id.Agent != "" && id.Scope() != first.id.Scope() && !chosen
-		if err != nil && calls.Reason(err) != "UNKNOWN_IDENTITY" && (calls.Reason(err) != "BLOCKED" || !unrelated) {
-			return err
 		}
 	}
 	return nil
+}
+
+// dialNewRole connects as svid, or returns nil if that adds no role to rs. If the user chose the identities, as in the dev cluster,
+// every agent counts. Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
+func (a *Access) dialNewRole(ctx context.Context, rs roles, svid spiffeid.ID) (*role, error) {
+	chosen := len(a.cfg.Roles) > 0 || a.inDev()
+	counts := func(id hexrv1.ID) bool { return chosen || id.Scope() == rs[0].id.Scope() }
+	r, err := dialRole(ctx, a.Agent.As(svid))
+	if err != nil {
+		return nil, err
+	}
+	r.svid, err = svid, r.identify(ctx)
+	known := slices.ContainsFunc(rs, func(other *role) bool { return other.id == r.id })
+	if r.id.Agent != "" && !known && counts(r.id) {
+		return r, nil
+	}
+	_ = r.client.Close()
+	// A blocked role is an error, or its code would use the first role's secrets. A block of another agent is not.
+	id := hexrv1.SplitID(svid.String())
+	blockedStranger := calls.Reason(err) == "BLOCKED" && id.Agent != "" && !counts(id)
+	if blockedStranger || calls.Reason(err) == "UNKNOWN_IDENTITY" {
+		return nil, nil
+	}
+	return nil, err
 }
 
 func (r *role) identify(ctx context.Context) error {

@@ -35,7 +35,7 @@ func (a *Access) readSecrets(ctx context.Context) error {
 		}
 		a.cfg.Nested.withholdOwn(all)
 		r.secrets, a.hidden = agentSecrets{all: all, chosen: map[string]string{}}, append(a.hidden, hidden...)
-		if a.inDev() { // after the list, which gives a refused agent its audit row
+		if a.inDev() || a.takesLateRoles() { // after the list, which gives a refused agent its audit row
 			if err := r.identify(ctx); err != nil {
 				return err
 			}
