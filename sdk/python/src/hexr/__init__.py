@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 __version__ = "0.6.0"  # written by deploy/version.sh
 
 from . import _deprecated, _lazy
+from . import _rolesfile as _rolesfile  # it reads a file that may later be unreadable
 from . import _startup as _startup  # it keeps what the environment says now
 from ._redact import redact
 from ._secret import Secret

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import threading
+import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from . import _fork, _threads
+from . import _fork, _identity, _threads
 from ._cache import Cache
 from ._events import Change, Query
 from ._retry import backoff
@@ -25,7 +27,7 @@ class CacheWatcher:
     """Runs the watch of a cache from the first read on, until it is closed. Safe over threads; in a forked child it starts anew."""
 
     def __init__(self, cache: Cache[Any], shared: BaseTransport) -> None:
-        self._cache = cache
+        self._cache, self._declared = cache, shared.declared
         self._new_watch = partial(Watch, shared.nodes, shared.declared, shared.timeout, Query(), None, True)
         self._reset()
         _fork.register(self)
@@ -33,14 +35,21 @@ class CacheWatcher:
     def _reset(self) -> None:
         self._lock = _threads.Lock()
         self._run: _Run | None = None
+        self._changes = 0  # Source.changes when the run began
 
     def ready(self) -> bool:
         """Whether begin() would not wait."""
-        run = self._run
-        return run is not None and run.tried.is_set()
+        run, source = self._run, _identity.used_source()
+        if run is None or not run.tried.is_set():
+            return False
+        if source is None:
+            return True
+        return source.changes == self._changes and not source.should_look(self._declared)
 
     def begin(self) -> None:
         """Starts the watch. Only the first read waits for it, and briefly. While there is no watch, reads skip the cache."""
+        if source := _identity.used_source():
+            self._follow(source)
         with self._lock:
             if self._run is None:
                 try:
@@ -51,6 +60,19 @@ class CacheWatcher:
         if not run.tried.is_set():
             run.tried.wait(_BEGIN)
             run.tried.set()
+
+    def _follow(self, source: _identity.Source) -> None:
+        """Drops the cache and its watch if the process's identities have changed, since they may be another role's."""
+        with contextlib.suppress(HexrError):  # the read reports it
+            source.look_again(self._declared, time.monotonic() + _BEGIN)
+        with self._lock:
+            changes = source.changes
+            if self._run is not None and changes != self._changes:
+                self._run.abandon()
+                self._run.stop()
+                self._run = None
+                self._cache.watch_lost()
+            self._changes = changes
 
     def stop(self) -> None:
         """Ends the thread without waiting for it. The garbage collector may call this in any thread, also in that one."""
@@ -107,7 +129,7 @@ class _Run:
             self._watch.close()
 
     def abandon(self) -> None:
-        """In a forked child: a greenlet survives the fork, unlike a thread, and must leave the child's cache alone."""
+        """Makes it leave the cache alone. A forked child needs that too, since a greenlet survives the fork."""
         self._stopped = True
         self._cache = Cache(0, _threads.Lock)
 

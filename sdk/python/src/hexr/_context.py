@@ -97,4 +97,11 @@ def running(agent: Agent) -> Generator[None]:
     try:
         yield
     finally:
-        _running.remove(agent)
+        with suppress(ValueError):  # identities_changed came first
+            _running.remove(agent)
+
+
+def identities_changed() -> None:
+    """Forgets what was true only while the process had one identity."""
+    sole.clear()
+    _running.clear()

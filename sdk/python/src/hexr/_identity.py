@@ -7,24 +7,28 @@ is seen before the SVID expires, and a changed bundle within a minute of use.
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import math
 import os
 import threading
 import time
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from . import _fork, _threads
+from . import _context, _fork, _issuer, _rolesfile, _threads
 from ._api import NOT_REACHED
+from ._arrivals import Arrivals
 from ._config import HOW_TO_RUN
-from ._spiffe import Declared, Identity, says_itself, trust_domain
-from .errors import AccessDeniedError, HexrError, IdentityError, UnavailableError
+from ._issuer import Issuer
+from ._spiffe import Declared, Identity, trust_domain
+from ._svids import Ask as Ask
+from ._svids import Fetched
+from ._svids import Svid as Svid
+from .errors import HexrError, IdentityError, UnavailableError
 
 if TYPE_CHECKING:
-    import ssl
-
     from ._workload import Raw
 
 TIMEOUT = 5.0  # for an SVID that can't be done without
@@ -35,8 +39,6 @@ _RETRY_RENEWAL = 1.0
 
 ANYBODY = Declared()
 
-Ask = Callable[[str, float], str]  # asks a node, before a deadline, which identity it maps a SPIFFE ID to
-
 _SAID = {
     "MISSING": "no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: check that its server is running and its socket is "
     f"mounted. On a developer's machine, {HOW_TO_RUN}",
@@ -45,13 +47,9 @@ _SAID = {
     "UNUSABLE": "the SPIFFE Workload API returned an invalid SVID or bundle",
     "NOT_FEDERATED": "the SPIFFE Workload API has no bundle for the trust domain in HEXR_TRUST_DOMAIN: check that this process's "
     "trust domain federates with it, and that its registration entry has -federatesWith",
-    "EXPIRED": "the SPIFFE Workload API returned only expired SVIDs: check their renewal, and the clocks",
 }
 _NOT_YET = (_SAID["DENIED"], _SAID["SILENT"])
-_SAID_OF_FILES = {
-    "UNUSABLE": "the key in HEXR_KEY_FILE does not match HEXR_CERT_FILE, or a certificate is damaged",
-    "EXPIRED": "the certificate in HEXR_CERT_FILE has expired: renew it with `hexrd cert renew`",
-}
+_UNUSABLE_FILES = "the key in HEXR_KEY_FILE does not match HEXR_CERT_FILE, or a certificate is damaged"
 
 
 class _Files(NamedTuple):
@@ -63,71 +61,16 @@ class _Files(NamedTuple):
 _Origin = str | _Files  # a str is the address of a Workload API
 
 
-@dataclass(frozen=True)
-class Svid:
-    """One identity, ready for use."""
-
-    spiffe_id: str
-    cluster_domain: str  # the trust domain of the nodes that it is for
-    tls: ssl.SSLContext
-    expires: float  # Unix time
-    digest: bytes  # of what it was made of
-
-
-@dataclass(frozen=True)
-class _Fetched:
-    svids: dict[str, Svid]
-    expires: float  # of the first to expire
-    due: float  # on the monotonic clock: fetched again in the background from then on
-    taken_for: dict[str, str] = field(default_factory=dict[str, str])  # by SPIFFE ID, as far as it was asked for
-    denied: set[str] = field(default_factory=set[str])  # SPIFFE IDs that the cluster would not name, such as blocked ones
-    refused: bool = False  # the next call asks for newer ones first
-
-    def is_current(self) -> bool:
-        return not self.refused and time.time() < self.expires
-
-    def has_role(self, declared: Declared) -> bool:
-        """Whether a role is declared and its SVID is known, so that denied SVIDs do not matter."""
-        return bool(declared.process) and any(declared.matches(name) for name in list(self.taken_for.values()))
-
-    def needs_names(self, declared: Declared) -> bool:
-        """Whether the choice of an SVID depends on what the cluster maps them to."""
-        undecided = len(self.svids) > 1 and not declared.spiffe_id
-        return undecided or declared.names_agent()
-
-    def names(self, declared: Declared, ask: Ask, deadline: float) -> Mapping[str, str]:
-        """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
-        hexrd's own form; they are asked again when the SVIDs are fetched again."""
-        if not self.needs_names(declared):
-            return {spiffe_id: spiffe_id for spiffe_id in self.svids}
-        unknown: HexrError | None = None
-        for spiffe_id, svid in self.svids.items():
-            if spiffe_id in self.taken_for or spiffe_id in self.denied and self.has_role(declared):
-                continue
-            try:
-                known = says_itself(spiffe_id, svid.cluster_domain)
-                self.taken_for[spiffe_id] = spiffe_id if known else ask(spiffe_id, deadline)
-            except IdentityError as err:
-                unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
-            except AccessDeniedError as err:
-                if not declared.process:  # the code of a blocked main must not run as the remaining role
-                    raise
-                self.denied.add(spiffe_id)
-                unknown = err.with_traceback(None)
-        if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
-            raise unknown
-        # Remember those that the cluster doesn't know, such as a mesh's. Otherwise every call would ask again.
-        for spiffe_id in self.svids.keys() - self.denied:
-            self.taken_for.setdefault(spiffe_id, spiffe_id)
-        return self.taken_for
-
-
 class Source:
     """The SVIDs that one Workload API or set of files gives to this process. Safe over threads and fork."""
 
     def __init__(self, origin: _Origin, cluster_domain: str) -> None:
         self._origin, self._cluster_domain = origin, cluster_domain
-        self._fetched: _Fetched | None = None
+        self._issuer = _issuer.at(origin) if isinstance(origin, str) else Issuer.FILES
+        self.may_gain_roles = self._issuer is Issuer.OUTSIDE
+        self.changes = 0  # of the set of identities; after one, code without a role may have another
+        self._arrivals = Arrivals(self.may_gain_roles)
+        self._fetched: Fetched | None = None
         self._fetching = _threads.Lock()
         _fork.register(self)
 
@@ -135,14 +78,13 @@ class Source:
         """The valid SVID that matches. Waits for one at most TIMEOUT or FIRST_TIMEOUT; IdentityError then,
         and where the declared identity is another. ask is called for the SVIDs whose
         identity only the nodes know. UnavailableError at the deadline, which is on the
-        monotonic clock."""
-        fetched = self._fetched
-        if fetched is None or not fetched.is_current():
-            fetched = self._fetch_now(fetched, deadline)
-        elif time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
-            self._fetch_in_background(fetched)
+        monotonic clock. A young process also waits for a declared role that is late."""
+        self.look_again(declared, deadline)
+        fetched = self._current(deadline)
+        if self._awaits(fetched, declared):
+            fetched = self._await_role(fetched, declared, ask, deadline)
         try:
-            return fetched.svids[declared.choose(fetched.names(declared, ask, deadline))]
+            return self._choose(fetched, declared, fetched.names(declared, ask, deadline))
         except IdentityError:  # a new SVID or identity rule may help, so the next call asks again
             self.refused()
             raise
@@ -150,11 +92,22 @@ class Source:
     def ready(self, declared: Declared = ANYBODY) -> bool:
         """Whether svid() would not wait."""
         fetched = self._fetched
-        if fetched is None or not fetched.is_current():
+        if fetched is None or not fetched.is_current() or self.should_look(declared) or self._awaits(fetched, declared):
             return False
         unnamed = fetched.svids.keys() - fetched.taken_for.keys()
         only_denied_others = unnamed <= fetched.denied and fetched.has_role(declared)
         return not fetched.needs_names(declared) or not unnamed or only_denied_others
+
+    def should_look(self, declared: Declared) -> bool:
+        """Whether the code's role may have arrived since the last fetch."""
+        fetched = self._fetched
+        return fetched is not None and self._arrivals.look_is_due() and fetched.lacks(declared)
+
+    def look_again(self, declared: Declared, deadline: float) -> None:
+        """Fetches the SVIDs if should_look says so."""
+        fetched = self._fetched
+        if self.should_look(declared):
+            self._fetch_now(fetched, deadline)
 
     def known(self, declared: Declared) -> Identity | None:
         """Who svid() would be, as far as that is known without asking anybody."""
@@ -184,10 +137,60 @@ class Source:
         self._fetched = None
         self._fetching = _threads.Lock()
 
-    def _fetch(self, timeout: float) -> _Fetched | HexrError:
-        return _fetch(self._origin, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
+    def _current(self, deadline: float) -> Fetched:
+        fetched = self._fetched
+        if fetched is None or not fetched.is_current():
+            return self._fetch_now(fetched, deadline)
+        if time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
+            self._fetch_in_background(fetched)
+        return fetched
 
-    def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
+    def _awaits(self, fetched: Fetched, declared: Declared) -> bool:
+        """A role has arrived when it has its SVID and, under `hexrd run`, its placeholders."""
+        if not self._arrivals.expects(declared.process):
+            return False
+        late_placeholders = bool(_rolesfile.roles) and _rolesfile.lacks(declared)  # a lost file does not come back
+        return fetched.lacks(declared) or late_placeholders
+
+    def _await_role(self, fetched: Fetched, declared: Declared, ask: Ask, deadline: float) -> Fetched:
+        """It sleeps without the lock, so the other roles keep working."""
+        self._arrivals.begin_wait(declared.process)
+        named: dict[str, Svid] = {}
+        while True:
+            if fetched.svids is not named:
+                named = fetched.svids
+                with contextlib.suppress(IdentityError):  # the cluster may know none of the SVIDs that came so far
+                    fetched.names(declared, ask, deadline)
+            if not self._awaits(fetched, declared):
+                return fetched
+            if time.monotonic() >= deadline:
+                raise _late("the declared role has not arrived from the SPIFFE Workload API")
+            time.sleep(_RETRY)
+            self.look_again(declared, deadline)
+            fetched = self._current(deadline)
+
+    def _choose(self, fetched: Fetched, declared: Declared, names: Mapping[str, str]) -> Svid:
+        expired = [it for it in fetched.expired if declared.or_main().matches(it)]
+        if expired and fetched.lacks(declared):  # the code of an expired main must not run as the remaining role
+            raise _issuer.expired(self._issuer, expired)
+        if not any(map(declared.matches, list(names.values()))):
+            raise _issuer.mismatch(self._issuer, declared, sorted(names.values()))
+        return fetched.svids[declared.choose(names)]
+
+    def _fetch(self, timeout: float) -> Fetched | HexrError:
+        svids = _fetch(self._origin, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
+        if isinstance(svids, HexrError):
+            return svids
+        return _usable(svids) or _issuer.expired(self._issuer, {svid.spiffe_id for svid in svids})
+
+    def _keep(self, fetched: Fetched) -> None:
+        old, self._fetched = self._fetched, fetched
+        if old is not None and old.svids.keys() != fetched.svids.keys():
+            self.changes += 1
+            _context.identities_changed()
+        self._arrivals.looked()
+
+    def _fetch_now(self, old: Fetched | None, deadline: float) -> Fetched:
         began, fetching = time.monotonic(), self._fetching
         valid = old if old is not None and time.time() < old.expires else None
         end = min(deadline, began + (_RETRY_RENEWAL if valid else TIMEOUT))
@@ -198,10 +201,12 @@ class Source:
                 return newer  # another thread was first
             while True:
                 result = self._fetch(max(end - time.monotonic(), _RETRY))
-                if valid and not isinstance(result, _Fetched):
+                if valid and not isinstance(result, Fetched):
                     result = replace(valid, refused=False)
-                if isinstance(result, _Fetched):
-                    self._fetched = result
+                if isinstance(result, Fetched):
+                    if valid and not valid.refused and result.svids == valid.svids:
+                        result = replace(valid)  # a look that finds nothing new keeps the names
+                    self._keep(result)
                     return result
                 if old is None and str(result) in _NOT_YET:
                     end = min(deadline, began + FIRST_TIMEOUT)
@@ -212,14 +217,14 @@ class Source:
         finally:
             fetching.release()
 
-    def _fetch_in_background(self, old: _Fetched) -> None:
+    def _fetch_in_background(self, old: Fetched) -> None:
         fetching = self._fetching  # a greenlet survives a fork, and must not release the child's lock
 
         def run() -> None:
             try:
                 result = self._fetch(TIMEOUT)
-                if isinstance(result, _Fetched):
-                    self._fetched = result
+                if isinstance(result, Fetched):
+                    self._keep(result)
                 elif self._fetched is old:  # a later call tries again
                     self._fetched = replace(old, due=time.monotonic() + _RETRY_RENEWAL)
             finally:
@@ -252,15 +257,20 @@ def source() -> Source:
     return _sources.get(key) or _sources.setdefault(key, Source(*key))
 
 
+def used_source() -> Source | None:
+    """The process's Source, if a call has needed it."""
+    return _sources.get(_key())
+
+
 def known(declared: Declared) -> Identity | None:
     """Who this process is, where a call asked for that before."""
-    known_source = _sources.get(_key())
+    known_source = used_source()
     return known_source.known(declared) if known_source else None
 
 
 def has_one() -> bool:
     """Whether this process is known to have exactly one SVID."""
-    known_source = _sources.get(_key())
+    known_source = used_source()
     return known_source is not None and len(known_source.identities()) == 1
 
 
@@ -276,25 +286,24 @@ def _late(why: str) -> HexrError:
     return UnavailableError(f"no SVID within the call's timeout: {why}", code="UNAVAILABLE", reason=NOT_REACHED)
 
 
-def _fetch(origin: _Origin, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:
+def _fetch(origin: _Origin, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> list[Svid] | HexrError:
     """What did not change keeps its Svid, and with it its connections. The error is
     returned, not raised: what was raised below has keys in its frames."""
     from ._certfiles import load
     from ._workload import Failure, fetch
 
-    said = _SAID if isinstance(origin, str) else _SAID_OF_FILES
     raws = fetch(origin, timeout, cluster_domain) if isinstance(origin, str) else load(*origin, cluster_domain)
     if isinstance(raws, Failure):
-        return IdentityError(said[raws.name])
+        return IdentityError(_SAID[raws.name])
     if isinstance(raws, IdentityError):
         return raws
     try:
-        return _usable([_svid(raw, known) for raw in raws]) or IdentityError(said["EXPIRED"])
+        return [_svid(raw, known) for raw in raws]
     except (OSError, ValueError):  # ssl.SSLError is an OSError
-        return IdentityError(said["UNUSABLE"])
+        return IdentityError(_SAID["UNUSABLE"] if isinstance(origin, str) else _UNUSABLE_FILES)
 
 
-def _usable(svids: list[Svid]) -> _Fetched | None:
+def _usable(svids: list[Svid]) -> Fetched | None:
     now = time.time()
     usable: dict[str, Svid] = {}
     for svid in sorted(svids, key=lambda svid: svid.expires):  # of the same ID the one that lives longest
@@ -303,7 +312,8 @@ def _usable(svids: list[Svid]) -> _Fetched | None:
     if not usable:
         return None
     expires = min(svid.expires for svid in usable.values())
-    return _Fetched(usable, expires, time.monotonic() + min(_MAX_AGE, (expires - now) / 2))
+    expired = frozenset(svid.spiffe_id for svid in svids).difference(usable)
+    return Fetched(usable, expires, time.monotonic() + min(_MAX_AGE, (expires - now) / 2), expired)
 
 
 def _svid(raw: Raw, known: Mapping[str, Svid]) -> Svid:

@@ -14,7 +14,7 @@ from . import _annotations
 from ._api import listed
 from ._call import Call, wrap
 from ._roles.calls import as_declared
-from ._roles.placeholders import placeholder
+from ._roles.placeholders import may_wait, placeholder
 from ._secret import Secret
 
 R = TypeVar("R")
@@ -115,7 +115,9 @@ class _Injection:
             return self.fill(call, client().get_secrets(paths, optional=optional)) if paths else call
 
         async def prepare_async(given: Call) -> Call:
-            call = self.fill(self.bind(given), self.brokered())
+            from ._tasks import in_thread  # it brings asyncio
+
+            call = self.fill(self.bind(given), await in_thread(self.brokered) if may_wait() else self.brokered())
             paths, optional = self.missing(call)
             return self.fill(call, await async_client().get_secrets(paths, optional=optional)) if paths else call
 

@@ -7,17 +7,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from . import _context, _startup
+from . import _context, _rolesfile, _startup
 from ._spiffe import Declared
 from .errors import IdentityError
 
 
 def variables(declared: Declared | None = None) -> Mapping[str, str]:
     """The variables with the placeholders of a role, by default of the running one."""
-    if not _startup.ROLES:
+    if not _rolesfile.PATH:
         return _startup.ENVIRONMENT
+    declared = declared or _context.declare()
+    if _rolesfile.lacks(declared.or_main()) and len(_rolesfile.roles) <= 1:
+        return _startup.ENVIRONMENT  # unlike a lone role's own placeholders, these move to main when it arrives
     try:
-        return _startup.ROLES[(declared or _context.declare()).choose({role: role for role in _startup.ROLES})]
+        return _rolesfile.roles[declared.choose({role: role for role in _rolesfile.roles})]
     except IdentityError:  # outside the roles, `hexrd run` decides whether the environment's placeholders work
         return _startup.ENVIRONMENT
 
@@ -42,4 +45,4 @@ def _named_in(text: str) -> str:
 
 def any_role_has(name: str) -> bool:
     """Whether the variable is a placeholder for any role. The service's base URL then leads to the broker."""
-    return any(_startup.PLACEHOLDER in its.get(name, "") for its in (_startup.ENVIRONMENT, *_startup.ROLES.values()))
+    return any(_startup.PLACEHOLDER in its.get(name, "") for its in (_startup.ENVIRONMENT, *_rolesfile.roles.values()))

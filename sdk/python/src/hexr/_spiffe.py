@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from .errors import IdentityError
 
 _AGENT = re.compile(r"spiffe://([a-z0-9._-]+)/agent/([^/]+)/([^/]+)/([^/]+)")
 _NODE = re.compile(r"/hexr/node/[A-Za-z0-9._-]+")
+
+MISMATCH = "this process is not the agent that it declares"
 
 
 def trust_domain(spiffe_id: str) -> str:
@@ -74,6 +76,10 @@ class Declared:
         """The same agent, limited to what all of its roles share."""
         return Declared(self.tenant, self.agent, barred=(Declared(self.tenant, self.agent),))
 
+    def or_main(self) -> Declared:
+        """The role that this code should have: the declared one, or else main."""
+        return self if self.process else replace(self, process="main")
+
     def names_agent(self) -> bool:
         return bool(self.tenant or self.agent or self.process)
 
@@ -106,30 +112,4 @@ class Declared:
                 declared=str(self),
                 found=matching,
             )
-        raise self._mismatch(found)
-
-    def _mismatch(self, found: list[str]) -> IdentityError:
-        """The error if none of the process's identities matches. Only its notes name identities."""
-        err = IdentityError(
-            "this process is not the agent that it declares. With the dev cluster, record the roles with `hexrd project roles "
-            "ROLE,...` if the command names no Python file, or use `hexrd run --as TENANT/AGENT/ROLE,...`. With the hexr_vault "
-            "fixture, use @pytest.mark.hexr(identity=). In production, repeat `hexrd run --identity PATH` for each role, "
-            "with a directory from `hexrd cert issue TENANT/AGENT/ROLE` or a token file, or register the roles with your Workload "
-            "API. Or correct the declaration (@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
-            declared=str(self),
-            found=found,
-        )
-        agents = [Identity(name, name) for name in found if _AGENT.fullmatch(name)]
-        if own := [it for it in agents if Declared(self.tenant, self.agent).matches(it.taken_for)]:
-            if re.fullmatch(r"\w[\w.-]*", self.process, re.ASCII):  # other text is not safe to paste into a shell
-                roles = sorted({self.process, *(it.role for it in own)})
-                named = ",".join(role for role in roles if role != "main")
-                ids = ",".join(f"{own[0].tenant}/{own[0].agent}/{role}" for role in roles)
-                err.add_note(f"in the dev cluster, for a launcher such as pytest or crewai: `hexrd project roles {named}`")
-                err.add_note(f"if the command names the program's file or has --as: `hexrd run --as {ids} -- ...`")
-        elif agents and self.agent:
-            role = f', role="{self.process}"' if self.process else ""
-            err.add_note(
-                f'to use this process\'s agent: @hexr_agent(name="{agents[0].agent}", tenant="{agents[0].tenant}"{role})'
-            )
-        return err
+        raise IdentityError(MISMATCH, declared=str(self), found=found)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import os
 import re
+import time
 
 PLACEHOLDER = "hexr~"  # marks the text that `hexrd run` sets instead of a key that only brokers may use
 
@@ -25,18 +26,7 @@ ENVIRONMENT = {
 # These include the base URLs that lead to the broker: http://127.0.0.1:PORT/PASSWORD/HOST/PATH.
 LOCAL_URLS = [value for value in os.environ.values() if value.startswith("http://127.0.0.1:")]
 
-
-def _read_roles() -> dict[str, dict[str, str]]:
-    try:
-        with open(os.environ["HEXR_ROLES"], "rb") as file:
-            import json  # only programs with several roles pay for this import
-
-            return dict(json.load(file))
-    except (KeyError, OSError):  # a child process may outlive the run, or belong to another user
-        return {}
-
-
-ROLES = _read_roles()  # each role's placeholders, by SPIFFE ID and variable
+TIME = time.monotonic()
 
 
 def changed() -> list[str]:

@@ -22,9 +22,9 @@ from .. import (
     _fork,
     _identity,
     _listing,
+    _rolesfile,
     _rotation,
     _secret_request,
-    _startup,
     _tasks,
 )
 from .._api import Duration, Request, Version
@@ -165,13 +165,15 @@ class AsyncVaultClient:
         For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
         A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        if not _startup.ROLES and (placeholder := placeholders.placeholder(path, self._declared)):
+        if not _rolesfile.PATH and (placeholder := placeholders.placeholder(path, self._declared)):
             return partial(_tasks.result, placeholder)  # the same for every caller
         return partial(self._provide, path, scope=scope, role=_context.named_role())
 
     async def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            return placeholders.placeholder(path, self._declared) or await self.get(path, scope=scope)
+            find = partial(placeholders.placeholder, path, self._declared, self._transport.tries().deadline)
+            placeholder = await _tasks.in_thread(find) if placeholders.may_wait(self._declared) else find()
+            return placeholder or await self.get(path, scope=scope)
 
     async def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None

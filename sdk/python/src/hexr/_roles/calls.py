@@ -78,11 +78,12 @@ def check_identity(agent: Agent) -> None:
     with _context.entered(agent):
         source.svid(_context.declare(), _whoami.ask)
     identities = source.identities()
-    if len(identities) == 1:
+    main_may_follow = agent.is_named and source.may_gain_roles
+    if len(identities) == 1 and not main_may_follow:
         _context.sole.add(agent)
         return
     _context.sole.clear()
-    if sum(bool(identity.role) for identity in identities) > 1:  # a mesh's SVID is not a role
+    if main_may_follow or sum(bool(identity.role) for identity in identities) > 1:  # a mesh's SVID is not a role
         pools.install()
 
 

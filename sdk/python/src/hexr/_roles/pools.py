@@ -1,6 +1,6 @@
 """A pool's job runs as its submitter. A bare thread that a named role starts has no role, since it may later serve others.
 
-Python has no hook for either, so this module wraps the standard library, but only in a process with several roles.
+Python has no hook for either, so this module wraps the standard library, but only in a process that may have several roles.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ import contextlib
 import functools
 from collections.abc import Iterable
 
-from .. import _api, _config, _identity, _whoami, _wire
+from .. import _api, _config, _identity, _rolesfile, _whoami, _wire
 from .._config import Address
 from .._retry import Nodes
 from .._spiffe import Declared, Identity
@@ -66,12 +66,22 @@ class SharedOnly:
         return IdentityError(_BARE_THREAD if is_bare else _OTHER_CLIENT, path=path)
 
 
-def check_placeholder(path: str, declared: Declared) -> None:
+def check_placeholder(path: str, declared: Declared, deadline: float) -> None:
     """Raises IdentityError if the secret is barred, or the process lacks the role. No node sees who asks for a placeholder."""
     if declared.barred:
         SharedOnly(declared).check(None, [path])
     elif _wire.local is None and _identity.known(declared) is None:
-        _identity.source().svid(declared, _whoami.ask)
+        _identity.source().svid(declared, _whoami.ask, deadline)
+
+
+def lacks_placeholders(declared: Declared, deadline: float) -> bool:
+    """Whether a role has no placeholders after it was awaited. Those in the environment are a lone role's own."""
+    if _wire.local is not None:
+        return False
+    source = _identity.source()
+    source.svid(declared, _whoami.ask, deadline)
+    is_alone = not _rolesfile.roles and sum(bool(it.role) for it in source.identities()) == 1
+    return not is_alone and _rolesfile.lacks(declared)
 
 
 def _is_of_a_role(scope: str) -> bool:

@@ -23,9 +23,9 @@ from .. import (
     _fork,
     _identity,
     _listing,
+    _rolesfile,
     _rotation,
     _secret_request,
-    _startup,
     _threads,
 )
 from .._api import Duration, Request, Version
@@ -166,13 +166,15 @@ class VaultClient:
         For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
         A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        if not _startup.ROLES and (placeholder := placeholders.placeholder(path, self._declared)):
+        if not _rolesfile.PATH and (placeholder := placeholders.placeholder(path, self._declared)):
             return partial(_threads.result, placeholder)  # the same for every caller
         return partial(self._provide, path, scope=scope, role=_context.named_role())
 
     def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            return placeholders.placeholder(path, self._declared) or self.get(path, scope=scope)
+            find = partial(placeholders.placeholder, path, self._declared, self._transport.tries().deadline)
+            placeholder = _threads.in_thread(find) if placeholders.may_wait(self._declared) else find()
+            return placeholder or self.get(path, scope=scope)
 
     def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
