@@ -107,6 +107,11 @@ def test_a_lone_role_needs_no_file(laptop: Laptop) -> None:
     assert laptop.users()[-1] == "crew/writer"
 
 
+def test_a_lone_main_keeps_the_placeholders_of_its_start_script(laptop: Laptop) -> None:
+    child = PRELUDE + 'assert key(None, "SPARE") == "hexr~SPARE"'
+    in_new_pod(laptop, "dev/crew/main", "/ns/mesh", f'os.execlp("env", "env", "KEY=hexr~SPARE", "python", "-c", {child!r})')
+
+
 def test_a_child_that_may_not_read_the_file_uses_the_environment(laptop: Laptop) -> None:
     """That is how the file looks to another user. Root needs to give up its right to read everything."""
     (laptop.home / "other.py").write_text(PRELUDE + 'print(send(key("writer")))')

@@ -1,6 +1,6 @@
 """The placeholders that `hexrd run` gave this program for its brokered keys.
 
-With one identity they are in the environment. With several roles, each role has its own in the file that HEXR_ROLES names.
+They are in the environment. If the program may have several roles, each role also has its own in `_rolesfile`.
 """
 
 from __future__ import annotations
@@ -20,9 +20,17 @@ def variables(declared: Declared | None = None) -> Mapping[str, str]:
     if _rolesfile.lacks(declared.or_main()) and len(_rolesfile.roles) <= 1:
         return _startup.ENVIRONMENT  # unlike a lone role's own placeholders, these move to main when it arrives
     try:
-        return _rolesfile.roles[declared.choose({role: role for role in _rolesfile.roles})]
+        role = declared.choose({role: role for role in _rolesfile.roles})
     except IdentityError:  # outside the roles, `hexrd run` decides whether the environment's placeholders work
         return _startup.ENVIRONMENT
+    own = _rolesfile.roles[role]
+    is_lone_main = len(_rolesfile.roles) == 1 and role.endswith("/main")
+    return own | _reassigned(own) if is_lone_main else own
+
+
+def _reassigned(own: Mapping[str, str]) -> dict[str, str]:
+    """The variables that name another secret than the run gave them, as after `env OPENAI_API_KEY=$SPARE`."""
+    return {name: text for name, text in _startup.ENVIRONMENT.items() if path_of(text) != path_of(own.get(name, ""))}
 
 
 def find(path: str, declared: Declared | None = None) -> str:
