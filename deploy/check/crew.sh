@@ -12,6 +12,7 @@ rounds_exceed() { [ "$(rounds "$1")" -gt "$2" ]; }
 crew_is_complete() { [ "$(crew_pods | wc -l)" = $replicas ]; }
 
 # Starts OpenAI's stand-in, and changes the example to call it every few seconds from each replica.
+# The agent waits longer for a late role than usual, since this machine may need minutes to start all replicas.
 prepare_crew() {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout "$dir/state/tls.key" -out "$dir/state/tls.pem" \
 		-subj /CN=model -addext subjectAltName=DNS:api.openai.com 2>/dev/null
@@ -19,7 +20,7 @@ prepare_crew() {
 	eventually grep -q listening "$dir/state/log/model.log"
 	crew create configmap model --from-file "$dir/state/tls.pem"
 	sed -i -e "/^spec:/a\  replicas: $replicas" \
-		-e 's#/crew.py]#-c, "import crew; crew.PAUSE_SECONDS = 2; crew.main()"]#' \
+		-e 's#/crew.py]#-c, "import crew, hexr._arrivals as late; late.YOUTH = late.WAIT = 600; crew.PAUSE_SECONDS = 2; crew.main()"]#' \
 		-e 's#\[broker]#[broker, --connect-to, "api.openai.com:443=10.244.0.1:8443", --private, 10.244.0.1/32, --upstream-ca, /model/tls.pem]#' \
 		-e '/volumeMounts:/a\        - {name: model, mountPath: /model}' \
 		-e '/volumes:/a\      - {name: model, configMap: {name: model}}' "$copy/kubernetes/crew/$mode.yaml"
@@ -55,12 +56,14 @@ svids() {
 }
 
 test_roles() {
+	local pod
 	prepare_crew
 	if [ "$mode" = spire ]; then
 		[ "$(guide roles= | wc -l)" -le 5 ] || die "the example takes more than five commands"
-		# The writer's SVID comes late, as it may by chance.
+		# The writer's SVID comes only when every replica runs, as it may by chance.
 		guide roles= | sed 's#,acme/crew/writer##' | follow
-		eventually prints 'declared.*writer' crew logs deploy/crew -c roles
+		eventually crew_is_complete
+		for pod in $(crew_pods); do eventually prints '^researcher: ' crew logs "$pod" -c agent; done
 		guide roles= | grep 'helm upgrade' | follow
 		sed -n 's/^#   //p' ../kubernetes/agent.yaml | follow
 	else
@@ -69,6 +72,16 @@ test_roles() {
 		crew apply -f "$copy/kubernetes/crew/builtin.yaml"
 	fi
 	expect_crew_works
+	[ "$mode" = builtin ] || expect '^researcher writer$' key_users
+}
+
+# key_users: prints the roles that the audit log shows for requests with hidden keys.
+key_users() {
+	local auditor=$dir/state/auditor
+	mkdir -p "$auditor"
+	kubelet run "$spire/spire-server" x509 mint -socketPath /run/spire/server.sock -spiffeID spiffe://prod.example/hexr/auditor/check -write "$auditor" >/dev/null
+	kubelet run "$hexrd" audit query --operation use -o json --addr hexrd-0.hexrd.svc.cluster.local:7443 \
+		--cert "$auditor/svid.pem" --key "$auditor/key.pem" --bundle "$auditor/bundle.pem" | jq -r '.caller | split("/")[-1]' | sort -u | xargs
 }
 
 # Checks the guide's table of identities, and what it says about the default ID.
@@ -96,7 +109,7 @@ test_identities() {
 
 test_restarts() {
 	kubectl rollout restart statefulset/hexrd
-	crew rollout restart deploy/crew
+	guide await-roles.yaml | follow # restarts the crew, whose pods now have a default ID that may come first
 	kubectl rollout status statefulset/hexrd --timeout 6m
 	expect_crew_works
 }

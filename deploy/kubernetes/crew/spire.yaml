@@ -38,21 +38,6 @@ spec:
         - {name: broker-socket, mountPath: /run/hexrd-broker, readOnly: true}
         - {name: tmp, mountPath: /tmp}
       initContainers:
-      - name: roles # fails until SPIRE has issued every role, and Kubernetes repeats it
-        image: REGISTRY/crew:VERSION
-        command:
-        - python
-        - -c
-        - |
-          import hexr
-          for role in "main", "researcher", "writer":
-              hexr.VaultClient(role=role).whoami()
-        env: [*nodes, *spire]
-        resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
-        securityContext: {runAsUser: 1000, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-        volumeMounts:
-        - {name: spire, mountPath: /run/spire, readOnly: true}
-        - {name: tmp, mountPath: /tmp}
       - name: broker # SPIRE gives the broker's identity only to the container with this name
         image: REGISTRY/hexrd:VERSION
         restartPolicy: Always # a sidecar
