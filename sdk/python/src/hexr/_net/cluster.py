@@ -8,7 +8,7 @@ import time
 
 from .. import _fork
 from .._config import Address
-from .._identity import Svid
+from .._svids import Svid
 from .nodes import Nodes
 from .pool import Pool
 

@@ -11,7 +11,7 @@ from collections.abc import Generator
 from concurrent.futures import Future
 
 from .. import _fork, _threads
-from .._identity import Svid
+from .._svids import Svid
 from .connection import Connection
 from .nodes import Nodes
 from .race import Race

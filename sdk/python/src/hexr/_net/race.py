@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from .._config import Address
-from .._identity import Svid
+from .._svids import Svid
 from .connection import Connection
 from .lookup import Lookup, is_name
 from .nodes import Nodes

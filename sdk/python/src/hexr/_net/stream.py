@@ -13,8 +13,8 @@ from typing import TypeVar
 
 from .. import _fork
 from .._config import Address
-from .._identity import Svid
 from .._spiffe import is_node
+from .._svids import Svid
 from .._tls import peer_ids
 
 T = TypeVar("T")

@@ -9,8 +9,9 @@ from typing import Protocol, TypeVar
 import h11
 
 from .._api import NOT_A_NODE, NOT_REACHED, Request
-from .._identity import Svid, source
+from .._identity import source
 from .._spiffe import Declared
+from .._svids import Svid
 from ..errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 from .cluster import Cluster
 from .retry import Budget, Tries

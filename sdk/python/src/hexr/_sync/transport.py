@@ -19,6 +19,7 @@ from .._net.retry import Budget, Tries
 from .._net.stream import Stream
 from .._net.wire import CALLS, NO_ANSWER, BaseTransport, NotSent, busy, failure
 from .._spiffe import Declared
+from .._svids import Ask
 from ..errors import HexrError, NotFoundError
 
 T = TypeVar("T")
@@ -36,7 +37,7 @@ class Transport(BaseTransport):
     ) -> None:
         """ask is `_whoami.ask`."""
         super().__init__(cluster, declared, timeout)
-        self._ask: _identity.Ask = lambda spiffe_id, deadline: ask(spiffe_id, deadline, cluster)
+        self._ask: Ask = lambda spiffe_id, deadline: ask(spiffe_id, deadline, cluster)
         self._loop: object = None
         self._free = _threads.Semaphore(CALLS)
         _fork.register(self)
