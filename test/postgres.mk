@@ -1,6 +1,6 @@
 POSTGRES := $(TOOLS)/postgres
 # The tests get a network with only loopback. Nobody is mapped to root there, because PostgreSQL refuses to run as root.
-POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(POSTGRES)/pooler/usr/sbin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
+POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(POSTGRES)/pooler/usr/sbin:$(POSTGRES)/valkey/bin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
 	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) \
 	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) python $(PYTEST) -q
 
@@ -10,8 +10,8 @@ test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node
 
 SLOW += test-rotation
 .PHONY: test-rotation
-test-rotation: build $(POSTGRES)/installed ## Run the manual's rotation with a kill and a PostgreSQL outage at each step
-	$(POSTGRES_PYTEST) test/postgres/rotation_faults.py
+test-rotation: build $(POSTGRES)/valkey/installed ## Run the manual's rotations of PostgreSQL and Valkey through kills and outages
+	$(POSTGRES_PYTEST) test/postgres/rotation_faults.py test/rotation
 
 .PHONY: bench-postgres
 bench-postgres: build $(POSTGRES)/installed ## Compare direct and brokered PostgreSQL connections with pgbench
@@ -29,4 +29,9 @@ $(POSTGRES)/installed: test/postgres.mk
 # conda-forge has no PgBouncer. The system's package is only unpacked, because installing it would start a service.
 $(POSTGRES)/pooler/installed: $(POSTGRES)/installed
 	$(call UNPACK,pgbouncer,libevent|ares)
+	touch $@
+
+$(POSTGRES)/valkey/installed: $(POSTGRES)/installed
+	micromamba create -y -q -p $(@D) -c conda-forge valkey-server=9.1.0
+	$(POSTGRES)/python/bin/pip install -q --disable-pip-version-check --no-compile valkey==6.2.0
 	touch $@

@@ -18,7 +18,7 @@ FIRST = "first-4711"
 
 
 def block(language: str) -> str:
-    section = MANUAL.read_text().partition("\n## Rotation\n")[2]
+    section = MANUAL.read_text().partition("\n### A service with one password\n")[2]
     return str(re.findall(f"(?s)```{language}\n(.*?)```", section)[0])
 
 

@@ -124,7 +124,7 @@ def test_formatting_the_secret_raises(vault: VaultClient, service: Service, show
     assert service.history == ["old"]
 
 
-@pytest.mark.parametrize(("arrived", "verifies", "applies"), [(True, True, 1), (False, True, 1), (True, False, 2)])
+@pytest.mark.parametrize(("arrived", "verifies", "applies"), [(True, True, 2), (False, True, 1), (True, False, 2)])
 def test_the_next_rotation_finishes(
     vault: VaultClient, service: Service, arrived: bool, verifies: bool, applies: int
 ) -> None:
@@ -133,6 +133,27 @@ def test_the_next_rotation_finishes(
     assert rotate(vault, "unused", apply=service.apply, verify=service.verify if verifies else None).resumed
     assert vault.get("K") == SENTINEL
     assert service.history[1:] == [SENTINEL] * applies
+
+
+def test_verify_overrules_only_a_repeated_apply(
+    vault: VaultClient, service: Service, caplog: pytest.LogCaptureFixture
+) -> None:
+    with pytest.raises(VerifyError):
+        rotate(vault, apply=lambda secret: service.apply(secret) or refuse(secret), verify=service.verify)
+    assert rotate(vault, "unused", apply=refuse, verify=service.verify).resumed
+    assert "verify passed, although apply failed (ConnectionError)" in caplog.text
+    assert SENTINEL not in caplog.text
+
+
+def test_a_repair_applies_although_verify_passes(vault: VaultClient, service: Service) -> None:
+    def overtaken(secret: Secret) -> None:
+        if secret.version == 2:
+            vault.put("K", "put")
+        service.apply(secret)
+
+    with pytest.raises(VersionConflictError):
+        rotate(vault, "late", apply=overtaken, verify=lambda _: True)
+    assert service.history == ["old", "late", "put"]
 
 
 @pytest.mark.parametrize(("verify", "remedy"), [(str, "reveal"), (lambda _: 0, "subprocess.run")])
@@ -154,7 +175,7 @@ def test_the_rotator_does_not_apply_what_a_put_gave_up(vault: VaultClient, servi
     rotator = Rotator(vault, on_error=lambda _: vault.put("K", "old", rotation="90d"))
     with rotator.add("K", lambda: "new", verify, apply=apply, lease=3600):
         eventually(lambda: verify.called)
-    apply.assert_called_once()
+    assert [call.args[0].reveal() for call in apply.call_args_list] == ["new", "old"]
 
 
 def test_a_put_gives_up(vault: VaultClient, service: Service) -> None:
@@ -193,12 +214,21 @@ def test_an_apply_that_arrives_after_another_replica_resumed(vault: VaultClient,
 
 
 @pytest.mark.usefixtures("no_renewal")
-def test_no_apply_starts_after_the_lease_is_lost(vault: VaultClient, service: Service) -> None:
+def test_no_apply_starts_after_the_lease_is_lost(
+    vault: VaultClient, service: Service, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with pytest.raises(VerifyError):
         rotate(vault, apply=refuse)
-    late = Mock()
+    late, staged_before = Mock(), Plan.staged_before
+
+    def overtaken(plan: Plan) -> object:
+        if plan.apply is late:
+            rotate(vault, apply=service.apply)
+        return staged_before(plan)
+
+    monkeypatch.setattr(Plan, "staged_before", overtaken)
     with pytest.raises(RotatingError):
-        rotate(vault, apply=late, verify=lambda _: not rotate(vault, apply=service.apply))
+        rotate(vault, apply=late)
     late.assert_not_called()
 
 

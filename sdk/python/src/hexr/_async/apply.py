@@ -7,6 +7,7 @@ commit checks that its version is still the newest, and otherwise applies the ne
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,8 @@ from ..errors import HexrError, InvalidRequestError, NotFoundError, VerifyError,
 if TYPE_CHECKING:
     from .transport import AsyncTransport
 
+_log = logging.getLogger("hexr")
+
 _REPAIRS = 5  # in a row; each one after the first means that yet another version was written meanwhile
 
 
@@ -30,11 +33,9 @@ async def refuse_provisioner(transport: AsyncTransport, path: str) -> None:
 
 async def apply_staged(transport: AsyncTransport, plan: Plan, secret: Secret) -> None:
     """Returns once the service has the staged version."""
-    if plan.resumed and await _works(plan, secret):
-        return
     await transport.call(plan.renew())  # a process that was paused may not know yet that it has lost the lease
     plan.applied = secret.version
-    await _apply_and_verify(plan, secret)
+    await _apply_and_verify(plan, secret, again=plan.resumed)
 
 
 async def repair(transport: AsyncTransport, plan: Plan) -> bool:
@@ -47,8 +48,7 @@ async def repair(transport: AsyncTransport, plan: Plan) -> bool:
                 plan.applied = 0
                 return repairs > 0
             secret = await transport.call(_api.get(plan.path, plan.scope, wanted.version))
-            if not await _works(plan, secret):
-                await _apply_and_verify(plan, secret)
+            await _apply_and_verify(plan, secret, again=True)
             plan.applied = wanted.version
         raise VersionConflictError("the secret keeps changing", path=plan.path)
     except HexrError as err:
@@ -66,8 +66,16 @@ async def _works(plan: Plan, secret: Secret) -> bool:
     return plan.verify is not None and await _failure("verify", plan.verify, secret, verify_problem) is None
 
 
-async def _apply_and_verify(plan: Plan, secret: Secret) -> None:
+async def _apply_and_verify(plan: Plan, secret: Secret, *, again: bool) -> None:
+    """again: the service may already have the value. apply still runs, since an earlier one may have stopped half way. But
+    verify then overrules its failure: an apply that logs in with the old password cannot succeed twice."""
     failed = await _failure("apply", plan.apply, secret, apply_problem)
+    if failed and again and await _works(plan, secret):
+        _log.warning(
+            "a rotation continues because verify passed, although %s: check that every server has saved the value",
+            str(failed),
+        )
+        return
     failed = failed or await _failure("verify", plan.verify, secret, verify_problem)
     if failed is not None:
         raise failed

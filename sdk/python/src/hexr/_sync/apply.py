@@ -8,6 +8,7 @@ commit checks that its version is still the newest, and otherwise applies the ne
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -20,6 +21,8 @@ from ..errors import HexrError, InvalidRequestError, NotFoundError, VerifyError,
 if TYPE_CHECKING:
     from .transport import Transport
 
+_log = logging.getLogger("hexr")
+
 _REPAIRS = 5  # in a row; each one after the first means that yet another version was written meanwhile
 
 
@@ -31,11 +34,9 @@ def refuse_provisioner(transport: Transport, path: str) -> None:
 
 def apply_staged(transport: Transport, plan: Plan, secret: Secret) -> None:
     """Returns once the service has the staged version."""
-    if plan.resumed and _works(plan, secret):
-        return
     transport.call(plan.renew())  # a process that was paused may not know yet that it has lost the lease
     plan.applied = secret.version
-    _apply_and_verify(plan, secret)
+    _apply_and_verify(plan, secret, again=plan.resumed)
 
 
 def repair(transport: Transport, plan: Plan) -> bool:
@@ -48,8 +49,7 @@ def repair(transport: Transport, plan: Plan) -> bool:
                 plan.applied = 0
                 return repairs > 0
             secret = transport.call(_api.get(plan.path, plan.scope, wanted.version))
-            if not _works(plan, secret):
-                _apply_and_verify(plan, secret)
+            _apply_and_verify(plan, secret, again=True)
             plan.applied = wanted.version
         raise VersionConflictError("the secret keeps changing", path=plan.path)
     except HexrError as err:
@@ -67,8 +67,16 @@ def _works(plan: Plan, secret: Secret) -> bool:
     return plan.verify is not None and _failure("verify", plan.verify, secret, verify_problem) is None
 
 
-def _apply_and_verify(plan: Plan, secret: Secret) -> None:
+def _apply_and_verify(plan: Plan, secret: Secret, *, again: bool) -> None:
+    """again: the service may already have the value. apply still runs, since an earlier one may have stopped half way. But
+    verify then overrules its failure: an apply that logs in with the old password cannot succeed twice."""
     failed = _failure("apply", plan.apply, secret, apply_problem)
+    if failed and again and _works(plan, secret):
+        _log.warning(
+            "a rotation continues because verify passed, although %s: check that every server has saved the value",
+            str(failed),
+        )
+        return
     failed = failed or _failure("verify", plan.verify, secret, verify_problem)
     if failed is not None:
         raise failed
