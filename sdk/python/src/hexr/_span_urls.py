@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from typing import TYPE_CHECKING, Any
+
+from . import _loaded
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import Span
@@ -18,7 +19,7 @@ _protected: list[object] = []  # tracer providers
 
 def protect() -> None:
     """Redacts the spans that the program's tracer provider ends from now on."""
-    trace: Any = sys.modules.get("opentelemetry.trace")
+    trace = _loaded.module("opentelemetry.trace")
     if not _KEYS or trace is None:
         return
     provider = trace.get_tracer_provider()

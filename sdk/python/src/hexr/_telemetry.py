@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Mapping
+from contextlib import suppress
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from . import __version__, _span_urls
+from . import __version__, _loaded, _span_urls
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 def traceparent() -> str:
     """The W3C header of the current span: the audit row then names its trace."""
-    trace: Any = sys.modules.get("opentelemetry.trace")  # not loaded: there is no span
+    trace = _loaded.module("opentelemetry.trace")  # not loaded: there is no span
     if trace is None:
         return ""
     context = trace.get_current_span().get_span_context()
@@ -26,16 +27,22 @@ def traceparent() -> str:
     return f"00-{context.trace_id:032x}-{context.span_id:016x}-{context.trace_flags:02x}"
 
 
+def api() -> Any:
+    """The module opentelemetry.trace, or None if the program cannot have a tracer provider."""
+    if "OTEL_PYTHON_TRACER_PROVIDER" in os.environ:
+        with suppress(ImportError):
+            return import_module("opentelemetry.trace")
+    return _loaded.module("opentelemetry.trace")
+
+
 def start(name: str, attributes: Attributes) -> Span | None:
     """A span that its user ends; None without OpenTelemetry."""
-    if "opentelemetry.trace" not in sys.modules and "OTEL_PYTHON_TRACER_PROVIDER" not in os.environ:
-        return None  # there is no tracer provider to record it
-    try:
-        from opentelemetry import trace
-    except ImportError:
+    trace = api()
+    if trace is None:
         return None
     _span_urls.protect()
-    return trace.get_tracer("hexr", __version__).start_span(name, attributes=dict(attributes))
+    span: Span = trace.get_tracer("hexr", __version__).start_span(name, attributes=dict(attributes))
+    return span
 
 
 def fail(span: Span | None, kind: str) -> None:

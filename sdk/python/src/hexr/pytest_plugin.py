@@ -7,13 +7,12 @@ import base64
 import itertools
 import logging
 import secrets
-import sys
 from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from . import _deprecated
+from . import _deprecated, _loaded
 from ._secret import REDACTED
 
 if TYPE_CHECKING:
@@ -158,7 +157,7 @@ def hexr_canary(request: pytest.FixtureRequest) -> Canary:
     request.node.stash[_LEVEL] = root.level
     root.addHandler(canary)
     root.setLevel(logging.DEBUG)
-    trace = sys.modules.get("opentelemetry.trace")
+    trace = _loaded.module("opentelemetry.trace")
     provider: Any = trace.get_tracer_provider() if trace is not None else None
     if hasattr(provider, "add_span_processor"):
         provider.add_span_processor(canary)
