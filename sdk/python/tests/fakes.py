@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import itertools
 import json
 import ssl
 import threading
@@ -23,6 +24,7 @@ class Received:
     path: str
     headers: dict[str, str]
     body: dict[str, Any]
+    connection: int  # its number, from 0
 
 
 @dataclass
@@ -40,29 +42,38 @@ class Provider:
     max_tokens: int = 128_000  # it refuses a request for more
     requests: list[Received] = field(default_factory=list)
     tunnels: list[str] = field(default_factory=list)
+    closed: list[int] = field(default_factory=list)  # connections
 
 
 @contextmanager
-def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
-    """With tls it is a proxy too, which answers in place of the host that it should connect to."""
-    state = Provider()
+def provider(tls: ssl.SSLContext | None = None, *, direct: bool = False) -> Iterator[Provider]:
+    """With tls it is a proxy too, which answers in place of the host that it should connect to.
+    With direct, it is instead an HTTPS server at localhost."""
+    state, numbers = Provider(), itertools.count()
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
+        disable_nagle_algorithm = True
+
+        def handle(self) -> None:
+            self.number = next(numbers)
+            with suppress(ConnectionError):
+                super().handle()
+            state.closed.append(self.number)
 
         def do_POST(self) -> None:
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             headers = {k.lower(): v for k, v in self.headers.items()}
-            state.requests.append(Received(self.path, headers, body))
+            state.requests.append(Received(self.path, headers, body, self.number))
             if state.location:
                 self.answer(307, {}, {"Location": state.location})
+            elif (body.get("max_tokens") or 0) > state.max_tokens:
+                self.answer(400, {"error": {"type": "invalid_request_error", "message": "max_tokens is too high"}})
             elif state.status != 200:
                 key = headers.get("x-api-key") or headers.get("authorization", "")
                 self.answer(
                     state.status, {"error": {"type": "invalid", "message": f"Incorrect API key: {key}", **state.error}}
                 )
-            elif (body.get("max_tokens") or 0) > state.max_tokens:
-                self.answer(400, {"error": {"type": "invalid_request_error", "message": "max_tokens is too high"}})
             elif state.events and body.get("stream"):
                 self.stream(state.events)
             elif body.get("stream"):
@@ -88,6 +99,7 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
             for name, value in {
                 "Content-Type": "application/json",
                 "Content-Length": str(len(payload)),
+                "Set-Cookie": "session=1; Path=/",
                 **(headers or {}),
             }.items():
                 self.send_header(name, value)
@@ -113,9 +125,12 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     server.daemon_threads = True
+    state.url = f"http://127.0.0.1:{server.server_port}"
+    if tls and direct:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        state.url = f"https://localhost:{server.server_port}"
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
     thread.start()
-    state.url = f"http://127.0.0.1:{server.server_address[1]}"
     try:
         yield state
     finally:

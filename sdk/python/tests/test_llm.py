@@ -23,7 +23,7 @@ from hexr import vault as functions
 from hexr.testing import DevCluster
 
 from .conftest import PROVIDERS
-from .fakes import ANSWERS, Provider, certified, provider
+from .fakes import ANSWERS, OPENAI_CHUNKS, Provider, certified, provider
 
 KEY = "sk-sentinel-93b1"
 
@@ -300,6 +300,19 @@ def test_streams(keys: None, server: Provider, spans: Spans, name: str) -> None:
     whole, _, *others = [dict(span.attributes or {}) for span in spans()]
     assert all(said.items() >= ANSWERED.items() for said in (whole, *others[:2]))
     assert others[2]["error.type"]
+
+
+@pytest.mark.parametrize(
+    ("delta", "reason", "warns"), [({"refusal": KEY}, "stop", True), ({}, "content_filter", True), ({}, "stop", False)]
+)
+def test_a_refusal_that_leaves_a_stream_empty_warns(
+    keys: None, server: Provider, caplog: pytest.LogCaptureFixture, delta: dict[str, str], reason: str, warns: bool
+) -> None:
+    choices = [{"index": 0, "delta": delta}, {"index": 0, "delta": {}, "finish_reason": reason}]
+    server.events = [OPENAI_CHUNKS[0] | {"choices": [choice]} for choice in choices]
+    assert not list(hexr_llm(provider="openai", model="m", prompt="Hi", base_url=server.url, stream=True))
+    assert ("the model refused" in caplog.text) == warns
+    assert KEY not in caplog.text
 
 
 @pytest.mark.long

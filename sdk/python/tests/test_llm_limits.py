@@ -108,3 +108,29 @@ def test_other_short_answers_are_returned(server: Provider, ask: Ask) -> None:
     assert ask() == ""
     stop_after(server, {"type": "tool_use", "id": "a", "name": "now", "input": {}}, "max_tokens")
     assert ask(tools=[]) == ""
+
+
+def test_a_failed_retry_raises_the_first_error(server: Provider, ask: Ask) -> None:
+    server.max_tokens, server.status = 4096, 403
+    with pytest.raises(ProviderError) as refused:
+        ask()
+    assert (refused.value.status, refused.value.__context__, limits(server)) == (400, None, [21_333, 1024])
+
+
+@pytest.mark.parametrize(
+    "block", [{"type": "text", "text": "All"}, {"type": "tool_use", "id": "a", "name": "now", "input": {}}]
+)
+def test_only_a_retry_that_is_cut_off_warns(
+    server: Provider, ask: Ask, block: dict[str, Any], caplog: pytest.LogCaptureFixture
+) -> None:
+    for limit, reason, warnings in ((128_000, "max_tokens", 0), (4096, "end_turn", 0), (4096, "max_tokens", 1)):
+        server.max_tokens = limit
+        stop_after(server, block, reason)
+        ask()
+        assert caplog.text.count("cut off: anthropic returned 400") == warnings
+
+
+def test_a_refusal_that_leaves_a_stream_empty_warns(server: Provider, caplog: pytest.LogCaptureFixture) -> None:
+    stop_after(server, THINKING, "refusal")
+    assert not list(hexr_llm(provider="anthropic", model="m", prompt="Hi", base_url=server.url, stream=True))
+    assert "the model refused" in caplog.text

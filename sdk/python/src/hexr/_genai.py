@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import functools
 import logging
-import sys
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -13,7 +12,7 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
-from . import _context, _identity, _span_urls
+from . import _context, _fork, _identity, _loaded, _span_urls, _telemetry, _threads
 from ._extras import install_command
 from .errors import InvalidRequestError
 
@@ -24,10 +23,42 @@ _observed: list[Any] = []  # tracer providers
 _service = ContextVar("hexr_service", default="")
 
 
-def observe(*, required: bool) -> None:
+class _Setup:
+    """Lets one thread instrument the libraries. Two would wrap them twice, and every call would count double."""
+
+    def __init__(self) -> None:
+        self.provider: object = None  # the last tracer provider that it was tried for
+        self.lock = _threads.Lock()
+        _fork.register(self)
+
+    def forked(self) -> None:
+        self.lock = _threads.Lock()
+
+
+_setup = _Setup()
+
+
+def has_new_provider() -> bool:
+    """Whether observe has work to do."""
+    return _tracer_provider() is not _setup.provider
+
+
+def observe(*, required: bool = False) -> None:
     """From now on every call to a model in this process is a span, if the program records any. required: an error
     where the packages for that are missing."""
-    _span_urls.protect()
+    with _setup.lock:
+        provider = _tracer_provider()
+        _span_urls.protect()
+        _observe(required)
+        _setup.provider = provider
+
+
+def _tracer_provider() -> object:
+    trace = _telemetry.api()
+    return trace.get_tracer_provider() if trace else None
+
+
+def _observe(required: bool) -> None:
     try:
         from opentelemetry import trace
 
@@ -47,8 +78,8 @@ def observe(*, required: bool) -> None:
 
 def check_anthropic() -> None:
     """Logs one warning if the program records spans, and has imported a version of Anthropic's library that makes none."""
-    library = sys.modules.get("anthropic")
-    if _observed and hasattr(library, "Anthropic") and not hasattr(library, "OpenTelemetryOptions"):
+    library = _loaded.module("anthropic") if _observed else None
+    if hasattr(library, "Anthropic") and not hasattr(library, "OpenTelemetryOptions"):
         _warn_of_old_anthropic()
 
 

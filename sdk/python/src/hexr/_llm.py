@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
+import logging
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _llm_chunks, _llm_errors
+from . import _context, _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
 from ._extras import install_command
@@ -20,6 +21,8 @@ from ._roles.placeholders import placeholder, variable
 from ._spiffe import Declared
 from ._startup import ENVIRONMENT, changed
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, ProviderError
+
+_log = logging.getLogger("hexr")  # warnings.warn would raise under -W error
 
 Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
 
@@ -102,6 +105,12 @@ class OpenAI:
         """Whether that part of a stream says that the answer is whole."""
         return any(choice.finish_reason for choice in chunk.choices)
 
+    def stop_reason(self, chunk: Any) -> str:
+        """Why the model stopped, if that part of a stream tells."""
+        if any(getattr(choice.delta, "refusal", None) for choice in chunk.choices):
+            return "refusal"
+        return next((choice.finish_reason for choice in chunk.choices if choice.finish_reason), "")
+
 
 class Anthropic:
     """How the client library of Anthropic is used."""
@@ -142,6 +151,9 @@ class Anthropic:
     def completes(self, event: Any) -> bool:
         return bool(event.type == "message_stop")
 
+    def stop_reason(self, event: Any) -> str:
+        return (event.delta.stop_reason or "") if event.type == "message_delta" else ""
+
 
 _PROVIDERS: dict[str, OpenAI | Anthropic] = {"openai": OpenAI(), "anthropic": Anthropic()}
 
@@ -151,6 +163,7 @@ class Question:
     """One call of hexr_llm."""
 
     provider: OpenAI | Anthropic
+    role: Declared
     placeholder: str  # in place of the key; or empty: the vault has it
     secret: str
     base_url: str
@@ -158,6 +171,7 @@ class Question:
     system: str | None = field(repr=False)
     messages: list[Any] = field(repr=False)
     options: dict[str, Any] = field(repr=False)
+    refused_with: int = 0  # in a second attempt, the status of the first
 
     @property
     def has_default_limit(self) -> bool:
@@ -165,14 +179,26 @@ class Question:
         given = {*self.options, *(self.options.get("extra_body") or ())}
         return isinstance(self.provider, Anthropic) and "max_tokens" not in given
 
-    def send(self, client: Any, **overrides: Any) -> Any:
+    def send(self, client: Any) -> Any:
+        overrides = {"max_tokens": _FALLBACK_MAX_TOKENS} if self.refused_with else {}
         return self.provider.send(client, self.system, self.messages, self.options | overrides)
 
-    def fallback(self, err: Exception) -> dict[str, Any]:
-        """The overrides for a second attempt, if the provider may have refused the default limit. That can exceed an older
+    def fallback(self, err: Exception) -> Question | None:
+        """The question for a second attempt, if the provider may have refused the default limit. That can exceed an older
         model's maximum, or what the prompt leaves of the context. No error code tells these from other refusals."""
-        refused = getattr(err, "status_code", 0) in _REFUSALS
-        return {"max_tokens": _FALLBACK_MAX_TOKENS} if refused and self.has_default_limit else {}
+        status = getattr(err, "status_code", 0)
+        return replace(self, refused_with=status) if status in _REFUSALS and self.has_default_limit else None
+
+    def warn_if_cut(self, stop_reason: str) -> None:
+        """Reports an answer or a tool call that did not fit into a second attempt."""
+        if self.refused_with and stop_reason in _CUT_OFF:
+            _log.warning(
+                "the model's answer is cut off: %s returned %d, so hexr_llm asked again for at most %d tokens; "
+                "pass max_tokens, and check the account's credit",
+                self.provider.name,
+                self.refused_with,
+                _FALLBACK_MAX_TOKENS,
+            )
 
     def exhausted(self, answer: Answer | ProviderError) -> ProviderError | None:
         """The error for an answer that is empty because the model used up the default limit."""
@@ -239,6 +265,12 @@ class Question:
         )
 
 
+def warn_if_refused(stop_reason: str) -> None:
+    """Reports why a stream had no text, since its reader sees no finish_reason."""
+    if stop_reason in ("refusal", "content_filter"):
+        _log.warning("the model refused to answer (%s), so its stream is empty", stop_reason)
+
+
 def _text(content: str | list[dict[str, Any]] | None) -> str:
     """The text of a chat message. Mistral's content can be a list of parts, which includes the model's thinking."""
     if isinstance(content, list):
@@ -302,4 +334,5 @@ def question(
     except (TypeError, ValueError):
         raise InvalidRequestError('prompt must be a str, or messages such as {"role": "user", "content": "Why?"}') from None
     messages, options = [_repeatable(message) for message in messages], _repeatable(options)
-    return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})
+    role, path = declared or _context.declare(), secret or chosen.secret
+    return Question(chosen, role, stand_in, path, url, timeout, system, messages, {"model": model, **options})

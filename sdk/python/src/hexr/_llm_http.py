@@ -2,14 +2,24 @@
 
 from __future__ import annotations
 
+import functools
 import ipaddress
 import os
 import re
+import socket
 import ssl
+from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
 from ._startup import ENVIRONMENT, LOCAL_URLS
+from .errors import InvalidRequestError
+
+_IDLE_CONNECTIONS = 100  # in a pool, as in the providers' libraries
+_IDLE_SECONDS = 30.0  # load balancers commonly close an idle connection after 60
+
+# Probes keep a NAT from dropping the connection while a model thinks. macOS calls the first option TCP_KEEPALIVE.
+_PROBES = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 60, "TCP_KEEPCNT": 5}
 
 
 def _authorities() -> tuple[str | None, str | None]:
@@ -27,11 +37,27 @@ _PROXIES = {name.lower()[:-6]: value for name, value in sorted(ENVIRONMENT.items
 _AUTHORITIES = _authorities()
 
 
-def http_options(url: str) -> dict[str, Any]:
-    """What a client library's HTTP client is made with, so that it asks the environment for nothing."""
-    return {"follow_redirects": False, "trust_env": False, "proxy": _proxy(url), "verify": _verify()}
+def pool_options(httpx: Any) -> dict[str, Any]:
+    """The arguments for a transport of httpx, except its proxy. This parses the certificate authorities, which is slow."""
+    probes = [(socket.IPPROTO_TCP, getattr(socket, name), value) for name, value in _PROBES.items() if hasattr(socket, name)]
+    return {
+        "verify": _trust() if any(_AUTHORITIES) else httpx.create_ssl_context(trust_env=False),
+        "trust_env": False,
+        "limits": httpx.Limits(max_keepalive_connections=_IDLE_CONNECTIONS, keepalive_expiry=_IDLE_SECONDS),
+        "socket_options": [(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1), *probes],
+    }
 
 
+def configured(make: Callable[..., Any], **arguments: Any) -> Any:
+    """Calls a function that uses the environment's proxy or CA file."""
+    try:
+        return make(**arguments)
+    except (ImportError, OSError, ValueError) as err:
+        kind = type(err).__name__  # its text may quote a proxy's password
+    raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
+
+
+@functools.lru_cache(maxsize=64)
 def on_this_machine(host: str) -> bool:
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
@@ -47,7 +73,7 @@ def through_broker(url: str) -> str | None:
     for base in LOCAL_URLS:
         if (service := _behind(base)) and wanted.startswith(service + "/"):
             return base.rstrip("/") + wanted.removeprefix(service)
-    return url if on_this_machine(urlsplit(_proxy(url) or "").hostname or "") else None  # `hexrd run --proxy`
+    return url if on_this_machine(urlsplit(proxy_for(url) or "").hostname or "") else None  # `hexrd run --proxy`
 
 
 def service_host(url: str) -> str:
@@ -61,7 +87,7 @@ def _behind(base: str) -> str:
     return found[1] if found else ""
 
 
-def _proxy(url: str) -> str | None:
+def proxy_for(url: str) -> str | None:
     from urllib.request import proxy_bypass_environment  # type: ignore[attr-defined]  # slow to import
 
     parts = urlsplit(url)
@@ -71,9 +97,7 @@ def _proxy(url: str) -> str | None:
     return proxy if proxy is None or "://" in proxy else f"http://{proxy}"
 
 
-def _verify() -> ssl.SSLContext | bool:
-    if not any(_AUTHORITIES):
-        return True  # the library brings its own
+def _trust() -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # create_default_context would heed SSLKEYLOGFILE
     context.load_verify_locations(*_AUTHORITIES)
     return context

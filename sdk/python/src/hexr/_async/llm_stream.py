@@ -7,17 +7,15 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from functools import cached_property
 from typing import Any
 
-from .._llm import Answer, Question
+from .._llm import Answer, Question, warn_if_refused
 from ..errors import HexrError, InvalidRequestError
 
 
 class AsyncAnswerStream:
     """Iterates over the pieces of an answer's text. Afterwards, ``answer`` has the tool calls and token counts."""
 
-    def __init__(self, asked: Question, library: Any, response: Any) -> None:
-        self._asked = asked
-        self._chunks: list[str] = []
-        self._pieces = _pieces(asked, library, response, self._chunks)  # no method: a cycle would keep the connection open
+    def __init__(self, asked: Question, pieces: AsyncGenerator[str], chunks: list[str]) -> None:
+        self._asked, self._pieces, self._chunks = asked, pieces, chunks
 
     def __aiter__(self) -> AsyncAnswerStream:
         return self
@@ -40,9 +38,12 @@ class AsyncAnswerStream:
         return answer
 
 
-def stream_of(asked: Question, library: Any, response: Any) -> AsyncIterator[str]:
+async def stream_of(asked: Question, library: Any, response: Any) -> AsyncIterator[str]:
     """Without tools this is a plain generator, since some frameworks accept no other iterator."""
-    return AsyncAnswerStream(asked, library, response) if "tools" in asked.options else _pieces(asked, library, response, [])
+    chunks: list[str] = []
+    pieces = _pieces(asked, library, response, chunks)
+    await pieces.__anext__()
+    return AsyncAnswerStream(asked, pieces, chunks) if "tools" in asked.options else pieces
 
 
 def _fields(model: Any) -> dict[str, Any]:
@@ -54,12 +55,14 @@ async def _pieces(asked: Question, library: Any, response: Any, whole: list[str]
     """Yields the text, and adds the chunks to whole once all have arrived."""
     failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
     chunks: list[str] = []  # as JSON, which is far smaller than the library's objects
-    has_text = False
+    has_text, stop_reason = False, ""
     try:
+        yield ""  # for stream_of: only a generator that has started gives its connection back when it is dropped
         async for part in response:
             if asked.provider.completes(part):
                 failed = None
             chunks.append(json.dumps(part, default=_fields))
+            stop_reason = stop_reason or asked.provider.stop_reason(part)
             text = asked.provider.piece(part)
             if text:
                 has_text = has_text or not text.isspace()
@@ -70,8 +73,10 @@ async def _pieces(asked: Question, library: Any, response: Any, whole: list[str]
         failed = asked.failed(err, library)
     finally:
         await response.close()
-        await library.close()
         del library, response
+    asked.warn_if_cut(stop_reason)
+    if not has_text:
+        warn_if_refused(stop_reason)
     if failed is None and asked.has_default_limit and not has_text:
         failed = asked.exhausted(asked.join(chunks))
     if failed is not None:

@@ -4,22 +4,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from importlib import import_module
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from .. import _deprecated, _genai
+from .. import _deprecated, _genai, _threads
 from .._llm import Answer, Prompt, Question, question
-from .._llm_http import http_options, service_host
-from .._startup import ENVIRONMENT
+from .._llm_http import service_host
+from .._llm_libraries import Library
 from ..errors import HexrError, InvalidRequestError
+from .llm_client import http_client, load_library, provider_client
 from .llm_stream import AnswerStream, stream_of
 
 if TYPE_CHECKING:
     from .client import VaultClient
 
 C = TypeVar("C")
-
-_CONNECT_TIMEOUT = 10.0  # seconds
 
 
 @overload
@@ -100,7 +99,7 @@ def hexr_llm(
     timeout: in seconds, for each attempt of the library. Connecting may take at most 10.
     options: others that the library takes, such as max_tokens. For Anthropic, that includes thinking, and defaults to the
         most that the library allows without streaming: 21,333 for current models. If the provider refuses that request,
-        it is sent once more with 1,024.
+        it is sent once more with 1,024. If that cuts the answer off, the logger "hexr" gets a warning.
 
     Raises ProviderError where the provider refuses or fails, or the default max_tokens leaves no answer, and what
     VaultClient.get raises.
@@ -113,8 +112,8 @@ def hexr_llm(
         raise InvalidRequestError(
             "pass keyword arguments and no client: hexr_llm(provider=..., model=..., prompt=...)"
         )
-    _genai.observe(required=client is not None)
     if client is not None:
+        _genai.observe(required=True)
         _genai.check_anthropic()
         return client
     if stream:
@@ -124,6 +123,8 @@ def hexr_llm(
 
 
 def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:
+    if _genai.has_new_provider():
+        _threads.in_thread(_genai.observe)  # it imports the providers' libraries
     result = _ask(asked, vault)
     if isinstance(result, HexrError):
         raise result
@@ -132,39 +133,38 @@ def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str
 
 def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] | HexrError:
     """The error is returned: the frames of what the client library raises hold the key."""
-    library: Any = None
-    streams = False
+    client: Any = None
     try:
-        library = _library(asked, _key(asked, vault))
+        library = load_library(asked.provider.name)
+        client = provider_client(library, asked, _key(library, asked, vault))
         if asked.provider.name == "anthropic":
             _genai.check_anthropic()
         with _genai.calling(service_host(asked.base_url)):
-            response = _send(asked, library)
-        streams = "stream" in asked.options
-        if streams:
-            return stream_of(asked, library, response)
+            asked, response = _send(asked, client)
+        if "stream" in asked.options:
+            return stream_of(asked, client, response)
         answer = asked.answer(response)
+        if isinstance(answer, Answer):
+            asked.warn_if_cut(answer.finish_reason)
         return asked.exhausted(answer) or answer
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
-        return asked.failed(err, library)
-    finally:
-        if library is not None and not streams:
-            library.close()
+        return asked.failed(err, client)
 
 
-def _send(asked: Question, library: Any) -> Any:
+def _send(asked: Question, client: Any) -> tuple[Question, Any]:
+    """The question that the provider accepted, and its response. If it accepts none, the first error is raised."""
     try:
-        return asked.send(library)
+        return asked, asked.send(client)
     except Exception as err:
-        overrides = asked.fallback(err)
-        if not overrides:
-            raise
-    return asked.send(library, **overrides)
+        if shorter := asked.fallback(err):
+            with suppress(Exception):
+                return shorter, shorter.send(client)
+        raise
 
 
-def _key(asked: Question, vault: VaultClient | None) -> dict[str, str]:
+def _key(library: Library, asked: Question, vault: VaultClient | None) -> dict[str, str]:
     """What the provider takes, as an option of its library: the key, or where the vault has a role in place of it an
     access token. That is for one call, so that no block waits for it to end."""
     from .._default import client
@@ -184,33 +184,8 @@ def _key(asked: Question, vault: VaultClient | None) -> dict[str, str]:
             "the key is not a valid HTTP header value: store it without line breaks or surrounding spaces", path=asked.secret
         )
     url, body = asked.provider.exchange(vault.cloud_token(asked.secret), asked.base_url)
-    with _http(asked, url) as http:  # the library's own exchange would heed the environment
-        answer = http.post(url, json=body, timeout=asked.timeout)
+    http = http_client(library, asked, url)  # the library's own exchange would heed the environment
+    answer = http.post(url, json=body, timeout=asked.timeout)
     if answer.status_code != 200:
         raise asked.not_trusted(answer.status_code)
     return asked.provider.access(answer.json()["access_token"])
-
-
-def _http(asked: Question, url: str) -> Any:
-    library: Any = import_module(asked.provider.name)
-    try:
-        return library.DefaultHttpxClient(**http_options(url))
-    except (ImportError, OSError, ValueError) as err:
-        kind = type(err).__name__  # its text may quote a proxy's password
-    raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
-
-
-def _library(asked: Question, key: dict[str, str]) -> Any:
-    """A client of the provider's library that heeds no change of the environment since hexr was imported."""
-    library: Any = import_module(asked.provider.name)
-    make = library.OpenAI if asked.provider.name == "openai" else library.Anthropic
-    http = _http(asked, asked.base_url)
-    # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
-    is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]
-    timeout = library.Timeout(asked.timeout, connect=_CONNECT_TIMEOUT) if is_long else asked.timeout
-    client = make(**key, base_url=asked.base_url, timeout=timeout, http_client=http)
-    # The library has just read these from the environment, and has no option against that.
-    client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
-    if asked.provider.name == "openai":
-        client.organization, client.project = ENVIRONMENT.get("OPENAI_ORG_ID"), ENVIRONMENT.get("OPENAI_PROJECT_ID")
-    return client

@@ -8,17 +8,15 @@ from collections.abc import Generator, Iterator
 from functools import cached_property
 from typing import Any
 
-from .._llm import Answer, Question
+from .._llm import Answer, Question, warn_if_refused
 from ..errors import HexrError, InvalidRequestError
 
 
 class AnswerStream:
     """Iterates over the pieces of an answer's text. Afterwards, ``answer`` has the tool calls and token counts."""
 
-    def __init__(self, asked: Question, library: Any, response: Any) -> None:
-        self._asked = asked
-        self._chunks: list[str] = []
-        self._pieces = _pieces(asked, library, response, self._chunks)  # no method: a cycle would keep the connection open
+    def __init__(self, asked: Question, pieces: Generator[str], chunks: list[str]) -> None:
+        self._asked, self._pieces, self._chunks = asked, pieces, chunks
 
     def __iter__(self) -> AnswerStream:
         return self
@@ -43,7 +41,10 @@ class AnswerStream:
 
 def stream_of(asked: Question, library: Any, response: Any) -> Iterator[str]:
     """Without tools this is a plain generator, since some frameworks accept no other iterator."""
-    return AnswerStream(asked, library, response) if "tools" in asked.options else _pieces(asked, library, response, [])
+    chunks: list[str] = []
+    pieces = _pieces(asked, library, response, chunks)
+    pieces.__next__()
+    return AnswerStream(asked, pieces, chunks) if "tools" in asked.options else pieces
 
 
 def _fields(model: Any) -> dict[str, Any]:
@@ -55,12 +56,14 @@ def _pieces(asked: Question, library: Any, response: Any, whole: list[str]) -> G
     """Yields the text, and adds the chunks to whole once all have arrived."""
     failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
     chunks: list[str] = []  # as JSON, which is far smaller than the library's objects
-    has_text = False
+    has_text, stop_reason = False, ""
     try:
+        yield ""  # for stream_of: only a generator that has started gives its connection back when it is dropped
         for part in response:
             if asked.provider.completes(part):
                 failed = None
             chunks.append(json.dumps(part, default=_fields))
+            stop_reason = stop_reason or asked.provider.stop_reason(part)
             text = asked.provider.piece(part)
             if text:
                 has_text = has_text or not text.isspace()
@@ -71,8 +74,10 @@ def _pieces(asked: Question, library: Any, response: Any, whole: list[str]) -> G
         failed = asked.failed(err, library)
     finally:
         response.close()
-        library.close()
         del library, response
+    asked.warn_if_cut(stop_reason)
+    if not has_text:
+        warn_if_refused(stop_reason)
     if failed is None and asked.has_default_limit and not has_text:
         failed = asked.exhausted(asked.join(chunks))
     if failed is not None:

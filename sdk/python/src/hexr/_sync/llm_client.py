@@ -1,0 +1,46 @@
+# Generated from _async/llm_client.py by scripts/unasync.py.
+"""The clients for one call of hexr_llm. They borrow their connections, so they must not be closed."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from .. import _threads
+from .._llm import Question
+from .._llm_http import configured, proxy_for
+from .._llm_libraries import Library, libraries
+from .._llm_pools import Pools
+from .._startup import ENVIRONMENT
+
+_CONNECT_TIMEOUT = 10.0  # seconds
+
+_pools = Pools()
+
+
+def load_library(name: str) -> Library:
+    return libraries.loaded.get(name) or _threads.in_thread(libraries.load, name)
+
+
+def http_client(library: Library, asked: Question, url: str) -> Any:
+    """A client of httpx that asks the environment for nothing, and shares connections only within its role."""
+    proxy = proxy_for(url)
+    new_pool = partial(configured, library.httpx.HTTPTransport, proxy=proxy, **library.pool_options)
+    pool = _pools.get((asked.provider.name, asked.role, proxy), new_pool)
+    return library.module.DefaultHttpxClient(transport=pool, follow_redirects=False, trust_env=False)
+
+
+def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
+    """A client of the provider's library that heeds no change of the environment since hexr was imported."""
+    make = library.module.OpenAI if asked.provider.name == "openai" else library.module.Anthropic
+    http = http_client(library, asked, asked.base_url)
+    # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
+    is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]
+    timeout = library.httpx.Timeout(asked.timeout, connect=_CONNECT_TIMEOUT) if is_long else asked.timeout
+    client = make(**key, base_url=asked.base_url, timeout=timeout, http_client=http)
+    client._platform = library.platform  # each new asynchronous client would look it up in a thread
+    # The library has just read these from the environment, and has no option against that.
+    client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
+    if asked.provider.name == "openai":
+        client.organization, client.project = ENVIRONMENT.get("OPENAI_ORG_ID"), ENVIRONMENT.get("OPENAI_PROJECT_ID")
+    return client
