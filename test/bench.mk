@@ -98,4 +98,5 @@ bench-go: ## Run the benchmarks of packages
 .PHONY: bench-python
 bench-python: ## Measure what the Python SDK costs, in the environment of test-python
 	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/get.py
+	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/handler.py
 	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/first_secret.py
