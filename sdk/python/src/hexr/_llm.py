@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import logging
 import re
@@ -283,6 +284,7 @@ def _repeatable(fields: dict[str, Any]) -> dict[str, Any]:
     return {name: list(value) if hasattr(value, "__next__") else value for name, value in fields.items()}
 
 
+@functools.lru_cache(maxsize=64)
 def _check(url: str) -> str:
     parts = urlsplit(url)
     encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))

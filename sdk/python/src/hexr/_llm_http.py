@@ -57,7 +57,6 @@ def configured(make: Callable[..., Any], **arguments: Any) -> Any:
     raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
 
 
-@functools.lru_cache(maxsize=64)
 def on_this_machine(host: str) -> bool:
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
@@ -87,6 +86,7 @@ def _behind(base: str) -> str:
     return found[1] if found else ""
 
 
+@functools.lru_cache(maxsize=64)
 def proxy_for(url: str) -> str | None:
     from urllib.request import proxy_bypass_environment  # type: ignore[attr-defined]  # slow to import
 

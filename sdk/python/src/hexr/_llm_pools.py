@@ -1,27 +1,38 @@
-"""The connections to providers, which outlive a call of hexr_llm.
-
-A pool is a transport of httpx, so it holds only sockets. Keys and cookies are in the clients that each call puts on top.
-"""
+"""The connections to providers, which outlive a call of hexr_llm."""
 
 from __future__ import annotations
 
 import atexit
 import os
 from collections.abc import AsyncGenerator, Callable, Hashable
+from http.cookiejar import CookieJar
 from typing import Any
 
 from . import _fork
+
+
+class _NoCookies(CookieJar):
+    def extract_cookies(self, response: object, request: object) -> None:
+        """The next call may use another account's key."""
+
+
+class Pool:
+    """A client of httpx that keeps only connections, and asks the environment for nothing."""
+
+    def __init__(self, make_client: Callable[..., Any], transport: Any) -> None:
+        self.transport = transport  # without one, anthropic 0.100 reads the environment's proxies despite trust_env
+        self.client = make_client(transport=transport, cookies=_NoCookies(), follow_redirects=False, trust_env=False)
 
 
 class Pools:
     """One pool for each route, shared by the process's threads and closed at its exit."""
 
     def __init__(self) -> None:
-        self._pools: dict[Hashable, Any] = {}
+        self._pools: dict[Hashable, Pool] = {}
         atexit.register(self._close)
         _fork.register(self)
 
-    def get(self, route: Hashable, make: Callable[[], Any]) -> Any:
+    def get(self, route: Hashable, make: Callable[[], Pool]) -> Pool:
         return self._pools.get(route) or self._pools.setdefault(route, make())
 
     def forked(self) -> None:
@@ -29,9 +40,9 @@ class Pools:
 
     def _close(self) -> None:
         pools, self._pools = self._pools, {}
-        for transport in pools.values():
+        for pool in pools.values():
             # The transport's own close() takes a lock, which another thread may have held at the fork.
-            for connection in transport._pool.connections:
+            for connection in pool.transport._pool.connections:
                 connection.close()
 
 
@@ -39,16 +50,17 @@ class AsyncPools:
     """One pool for each route and event loop, closed when that loop shuts down."""
 
     def __init__(self) -> None:
-        self._of_trio: dict[Hashable, Any] = {}
+        self._of_trio: dict[Hashable, tuple[Pool, AsyncGenerator[None]]] = {}
 
-    async def get(self, route: Hashable, make: Callable[[], Any]) -> Any:
+    async def get(self, route: Hashable, make: Callable[[], Pool]) -> Pool:
         import asyncio  # a blocking program does not pay for this import
 
         from . import _tasks
 
         loop = _tasks.here()
-        # An asyncio loop holds its own pools, so that one that a program merely drops is collected with them.
-        pools = vars(loop).setdefault("_hexr_pools", {}) if isinstance(loop, asyncio.AbstractEventLoop) else self._of_trio
+        pools = self._of_trio
+        if isinstance(loop, asyncio.AbstractEventLoop):  # a program may just drop it, and its pools must go with it
+            pools = vars(loop).setdefault("_hexr_pools", {})
         owner = os.getpid()
         key = owner, loop, route
 
@@ -60,7 +72,7 @@ class AsyncPools:
                 if os.getpid() == owner:  # a child shares its parent's selector
                     pool, _ = pools.pop(key)
                     with _tasks.shielded():
-                        await pool.aclose()
+                        await pool.transport.aclose()
 
         if key not in pools:
             closer = close_at_shutdown()

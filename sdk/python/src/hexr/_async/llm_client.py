@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Any
 
 from .. import _tasks
 from .._llm import Question
 from .._llm_http import configured, proxy_for
 from .._llm_libraries import Library, libraries
-from .._llm_pools import AsyncPools
+from .._llm_pools import AsyncPools, Pool
 from .._startup import ENVIRONMENT
 
 _CONNECT_TIMEOUT = 10.0  # seconds
@@ -22,11 +21,15 @@ async def load_library(name: str) -> Library:
 
 
 async def http_client(library: Library, asked: Question, url: str) -> Any:
-    """A client of httpx that asks the environment for nothing, and shares connections only within its role."""
+    """The role's client of httpx for that URL."""
     proxy = proxy_for(url)
-    new_pool = partial(configured, library.httpx.AsyncHTTPTransport, proxy=proxy, **library.pool_options)
+
+    def new_pool() -> Pool:
+        transport = configured(library.httpx.AsyncHTTPTransport, proxy=proxy, **library.pool_options)
+        return Pool(library.module.DefaultAsyncHttpxClient, transport)
+
     pool = await _pools.get((asked.provider.name, asked.role, proxy), new_pool)
-    return library.module.DefaultAsyncHttpxClient(transport=pool, follow_redirects=False, trust_env=False)
+    return pool.client
 
 
 async def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
