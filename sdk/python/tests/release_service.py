@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import socket
 import subprocess
 import sys
@@ -26,7 +27,7 @@ SERVERS = {
 
 
 @contextmanager
-def serving(site: Brokered, server: str) -> Iterator[str]:
+def serving(site: Brokered, server: str, directory: Path) -> Iterator[str]:
     """Yields the service's URL before it has had any request."""
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
@@ -36,8 +37,9 @@ def serving(site: Brokered, server: str) -> Iterator[str]:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
+    shutil.copy(REPOSITORY / "examples" / "service" / "news.py", directory)
     command = site.command("acme/news/researcher", sys.executable, "-m", *SERVERS[server].format(port=port).split())
-    with subprocess.Popen(command, cwd=REPOSITORY / "examples" / "service") as process:
+    with subprocess.Popen(command, cwd=directory) as process:
         try:
             eventually(listens)
             yield f"http://127.0.0.1:{port}/ask?question=Raft"
@@ -77,7 +79,7 @@ def test_no_request_fails(tmp_path: Path, server: str) -> None:
     with brokered(tmp_path) as site:
         site.put("acme/news", "SEARCH_KEY", "sk-search")
         site.put("acme/news", "OPENAI_API_KEY", "sk-hidden", "--broker openai")
-        with serving(site, server) as url, load(url) as await_answers:
+        with serving(site, server, tmp_path) as url, load(url) as await_answers:
             await_answers()
             for follower in [node["id"] for node in site.cluster.nodes() if node["role"] != "leader"]:
                 site.cluster.kill(follower, "STOP")
