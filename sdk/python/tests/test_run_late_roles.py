@@ -79,6 +79,20 @@ assert "stranger" not in open(os.environ["HEXR_ROLES"]).read()
     assert laptop.users()[-2:] == ["crew/editor", "crew/main"]
 
 
+def test_a_model_call_awaits_a_pinned_role_off_the_loop(laptop: Laptop) -> None:
+    program = """
+from hexr import async_hexr_llm
+
+async def ask():
+    asyncio.get_running_loop().call_soon(issue_the_rest)
+    await async_hexr_llm(provider="openai", model="gpt-4o", prompt="Why?", vault=AsyncVaultClient(role="editor"))
+
+asyncio.run(ask())
+"""
+    in_new_pod(laptop, "dev/crew/main", "dev/crew/editor", program)
+    assert laptop.users()[-1] == "crew/editor"
+
+
 def test_only_keys_without_a_role_move_to_a_late_main(laptop: Laptop) -> None:
     program = """
 keys = [key(None), key("writer")]
@@ -110,6 +124,13 @@ def test_a_lone_role_needs_no_file(laptop: Laptop) -> None:
 def test_a_lone_main_keeps_the_placeholders_of_its_start_script(laptop: Laptop) -> None:
     child = PRELUDE + 'assert key(None, "SPARE") == "hexr~SPARE"'
     in_new_pod(laptop, "dev/crew/main", "/ns/mesh", f'os.execlp("env", "env", "KEY=hexr~SPARE", "python", "-c", {child!r})')
+
+
+def test_a_lone_role_stays_itself_with_a_reassigned_variable(laptop: Laptop) -> None:
+    check = 'assert hexr_agent("crew", "dev", "editor")(variable)("OPENAI_API_KEY") == key("editor", "GITHUB_TOKEN")'
+    child = f"{PRELUDE}from hexr._roles.placeholders import variable; {check}"
+    program = f'os.environ["OPENAI_API_KEY"] = os.environ["GITHUB_TOKEN"]; os.execlp("python", "python", "-c", {child!r})'
+    in_new_pod(laptop, "dev/crew/editor", "/ns/mesh", program)
 
 
 def test_a_child_that_may_not_read_the_file_uses_the_environment(laptop: Laptop) -> None:

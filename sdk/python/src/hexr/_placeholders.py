@@ -24,13 +24,15 @@ def variables(declared: Declared | None = None) -> Mapping[str, str]:
     except IdentityError:  # outside the roles, `hexrd run` decides whether the environment's placeholders work
         return _startup.ENVIRONMENT
     own = _rolesfile.roles[role]
-    is_lone_main = len(_rolesfile.roles) == 1 and role.endswith("/main")
-    return own | _reassigned(own) if is_lone_main else own
+    return own | _reassigned(own) if len(_rolesfile.roles) == 1 else own
 
 
 def _reassigned(own: Mapping[str, str]) -> dict[str, str]:
-    """The variables that name another secret than the run gave them, as after `env OPENAI_API_KEY=$SPARE`."""
-    return {name: text for name, text in _startup.ENVIRONMENT.items() if path_of(text) != path_of(own.get(name, ""))}
+    """The variables that name another secret than the run gave them, as after `env OPENAI_API_KEY=$SPARE`.
+    Each gets the role's own placeholder for that secret."""
+    tagged = {path_of(text): text for text in own.values()}
+    changed = {name: text for name, text in _startup.ENVIRONMENT.items() if path_of(text) != path_of(own.get(name, ""))}
+    return {name: tagged.get(path_of(text), text) for name, text in changed.items()}
 
 
 def find(path: str, declared: Declared | None = None) -> str:

@@ -112,11 +112,6 @@ def here() -> object:
         return anyio.lowlevel.current_token()  # trio
 
 
-def has_ended(loop: object) -> bool:
-    """Whether what `here` returned earlier can never run again. Only asyncio's loops can pause."""
-    return not isinstance(loop, asyncio.AbstractEventLoop) or loop.is_closed()
-
-
 async def in_thread(function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks."""
     return await anyio.to_thread.run_sync(function, *args)

@@ -85,10 +85,6 @@ def here() -> object:
     return None
 
 
-def has_ended(loop: object) -> bool:
-    return True
-
-
 def in_thread(function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks. A synchronous caller has its own thread for that."""
     return function(*args)

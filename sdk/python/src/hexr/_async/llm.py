@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import _deprecated, _genai, _tasks
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import service_host
 from .._llm_libraries import Library
+from .._roles.placeholders import may_wait
 from ..errors import HexrError, InvalidRequestError
 from .llm_client import http_client, load_library, provider_client
 from .llm_stream import AsyncAnswerStream, stream_of
@@ -118,7 +120,16 @@ def async_hexr_llm(
     if stream:
         options["stream"] = True
     declared = vault._declared if vault else None  # pyright: ignore[reportPrivateUsage]
-    return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
+    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options, declared)
+    if declared is not None and may_wait(declared):  # a decorator has already waited for its own role
+        return _answer_for_late_role(prepare, vault)
+    return _answer(prepare(), vault)
+
+
+async def _answer_for_late_role(
+    prepare: Callable[[], Question], vault: AsyncVaultClient | None
+) -> Answer | AsyncIterator[str]:
+    return await _answer(await _tasks.in_thread(prepare), vault)
 
 
 async def _answer(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncIterator[str]:

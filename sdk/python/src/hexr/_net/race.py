@@ -43,12 +43,12 @@ class Race:
         self._turn = FIRST_TURN * 2.0 ** min(max(nodes.failures - 1, 0), 3)
 
     def run(self, is_wanted: Callable[[], bool]) -> Connection | None:
-        """Begins new rounds while a connection is wanted. After that it only finishes its attempts, for the next call.
+        """Begins further rounds while a connection is wanted. After that it only finishes its attempts, for the next call.
         Raises SSLCertVerificationError if a round had no winner, and met a server that is no node."""
         rounds = 0
         try:
             while not self._is_over():
-                if is_wanted():
+                if rounds == 0 or is_wanted():
                     self._run_round(self._nodes.round(rounds))
                     rounds += 1
                 elif not self._attempts:

@@ -3,14 +3,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import _deprecated, _genai, _threads
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import service_host
 from .._llm_libraries import Library
+from .._roles.placeholders import may_wait
 from ..errors import HexrError, InvalidRequestError
 from .llm_client import http_client, load_library, provider_client
 from .llm_stream import AnswerStream, stream_of
@@ -119,7 +121,16 @@ def hexr_llm(
     if stream:
         options["stream"] = True
     declared = vault._declared if vault else None  # pyright: ignore[reportPrivateUsage]
-    return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
+    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options, declared)
+    if declared is not None and may_wait(declared):  # a decorator has already waited for its own role
+        return _answer_for_late_role(prepare, vault)
+    return _answer(prepare(), vault)
+
+
+def _answer_for_late_role(
+    prepare: Callable[[], Question], vault: VaultClient | None
+) -> Answer | Iterator[str]:
+    return _answer(_threads.in_thread(prepare), vault)
 
 
 def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:
