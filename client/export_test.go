@@ -23,7 +23,13 @@ func AskMembers(ctx context.Context, c *Client) { _ = c.refreshMembers(ctx) }
 
 // WithResolver has the client look host names up there.
 func WithResolver(c Config, r *net.Resolver) Config {
-	c.resolver = r
+	c.lookupHost = r.LookupHost
+	return c
+}
+
+// WithNetwork replaces the client's lookups and TCP connections.
+func WithNetwork(c Config, lookUp func(context.Context, string) ([]string, error), dial func(context.Context, string, string) (net.Conn, error)) Config {
+	c.lookupHost, c.dialContext = lookUp, dial
 	return c
 }
 
@@ -35,12 +41,7 @@ func Leave(c *Client) { c.members.leave(c.members.node()) }
 
 // LoseSession breaks the current session, as a node would.
 func LoseSession(c *Client) {
-	n := c.members.node()
-	n.mu.Lock()
-	s, end := n.session, n.endSession
-	n.mu.Unlock()
-	if s != nil {
-		end()
-		<-s.ended
+	if l := c.members.node().link(protoSession); l != nil {
+		_ = l.Close()
 	}
 }

@@ -2,36 +2,31 @@ package client
 
 import (
 	"context"
-	"errors"
-	"net"
-	"sync/atomic"
+	"slices"
 	"time"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
 // probeAfter is how long a node may answer nothing while calls are pending. Then the client asks
-// it for WhoAmI, and leaves it if that isn't answered within probeAfter either. A node without a
-// quorum may take longer for a call, but it answers WhoAmI.
+// it for WhoAmI, and looks for another if that isn't answered within probeAfter either. A node
+// without a quorum may take longer for a call, but it answers WhoAmI.
 const probeAfter = time.Second
 
 func whoAmI() *hexrv1.Call { return &hexrv1.Call{Method: hexrv1.Vault_WhoAmI_FullMethodName} }
 
-// checkAlive runs while calls are pending. It closes the connection to a node that hangs or is
-// cut off, so that the client makes these calls at another node.
+// checkAlive runs while calls are pending. It notices a node that hangs or is cut off.
 func (s *session) checkAlive() {
-	if ask := s.nextProbe(); ask != nil {
+	switch ask, late := s.nextProbe(); {
+	case late:
+		s.replace()
+	case ask != nil:
 		_ = s.conn.Write(ask) // an error ends the session
 	}
 }
 
-// nextProbe returns the call that checkAlive is to send, if it is time for one.
-func (s *session) nextProbe() *hexrv1.Call {
+// nextProbe returns the call that checkAlive is to send, if it is time for one, and whether the last one is late.
+func (s *session) nextProbe() (ask *hexrv1.Call, late bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	silent := time.Since(s.lastHeard)
@@ -41,67 +36,50 @@ func (s *session) nextProbe() *hexrv1.Call {
 	case silent < probeAfter:
 		s.probe.Reset(probeAfter - silent)
 	case s.probed:
-		_ = s.conn.Close()
+		s.probe.Reset(probeAfter)
+		late = true
 	default:
 		s.probed = true
 		s.probe.Reset(probeAfter)
-		ask := whoAmI()
+		ask = whoAmI()
 		s.add(ask, newPendingCall(ask))
-		return ask
 	}
-	return nil
+	return ask, late
 }
 
-// callOverGRPC makes a gRPC call. gRPC's own pings are at least ten seconds apart, so if the call
-// takes long, the client probes the connection.
-func (n *node) callOverGRPC(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
-	ch, err := n.acquire()
-	if err != nil {
-		return err
+// checkGRPC replaces a link, unless WhoAmI gets some reaction in time. It must ask on that very connection: behind a load
+// balancer, any other may lead to another node.
+func (l *link) checkGRPC() {
+	if l.probing.Swap(true) {
+		return
 	}
-	defer n.release(ch, 1)
-	defer time.AfterFunc(probeAfter, n.checkGRPC).Stop()
-	var to peer.Peer
-	err = ch.Invoke(ctx, method, req, reply, append(opts, grpc.Peer(&to))...)
-	if status.Code(err) == codes.Unavailable && to.Addr == nil { // the call was never sent
-		if why := ch.failed.Load(); why != nil {
-			return *why
+	defer l.probing.Store(false)
+	l.heard.Store(false)
+	ctx, cancel := context.WithCancel(l.ctx)
+	defer cancel()
+	defer time.AfterFunc(probeAfter, func() {
+		defer cancel()
+		if !l.heard.Load() {
+			l.replace(l)
 		}
-		return asUnreachable(err)
-	}
-	return err
+	}).Stop()
+	_, _ = hexrv1.NewVaultClient(l.channel).WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
 }
 
-// probedConn is a connection that tells whether anything arrives on it.
-type probedConn struct {
-	net.Conn
-	heard, probing atomic.Bool
-}
-
-func (c *probedConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	c.heard.Store(true)
-	return n, err
-}
-
-// checkGRPC closes gRPC's connection, and so ends its calls, unless WhoAmI gets some reaction. It must ask on that very
-// connection: behind a load balancer, any other may lead to another node.
-func (n *node) checkGRPC() {
-	ch, err := n.acquire()
-	if err != nil {
+// replace looks for another connection while a link stays silent. The link may only be slow, so it keeps its calls until that
+// connection is ready, or for as long as an attempt may take. Then it closes, and they are retried.
+func (c *Client) replace(old *link) {
+	if old.late.Swap(true) {
 		return
 	}
-	defer n.release(ch, 1)
-	conn := ch.conn.Load()
-	if conn == nil || conn.probing.Swap(true) {
-		return
-	}
-	defer conn.probing.Store(false)
-	conn.heard.Store(false)
-	_, err = attempt(n.ctx, probeAfter, n, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
-		return hexrv1.NewVaultClient(ch).WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
-	})
-	if errors.Is(err, context.DeadlineExceeded) && !conn.heard.Load() {
-		_ = conn.Close()
+	ctx, cancel := context.WithTimeout(old.ctx, attemptLimit)
+	defer cancel()
+	isReady := func(n *node) bool { return n.responsiveLink(old.protocol) != nil }
+	for old.late.Load() {
+		if ctx.Err() != nil || slices.ContainsFunc(c.members.all(), isReady) {
+			_ = old.Close()
+			return
+		}
+		_, _ = c.connect(ctx, c.members.other(old.node), old.protocol, connectWait)
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"time"
 
@@ -9,8 +10,11 @@ import (
 )
 
 const (
+	// connectWait is how long one try waits for a connection. The attempts continue, but the call can then return to a node that is
+	// connected, or notice that most are down. A first packet that is lost is sent again after a second.
+	connectWait = 1500 * time.Millisecond
 	// quorumWait is how long a call is retried while most nodes are down. It allows two tries at a node that waits two seconds
-	// for a leader, or three tries of dialTimeout. So a caller with the addresses of three nodes gets an error within five seconds.
+	// for a leader, or three tries of connectWait. So a caller with the addresses of three nodes gets an error within five seconds.
 	quorumWait = 3600 * time.Millisecond
 	// electionWait applies instead while a majority may be running. It covers several rounds of votes.
 	electionWait = 12 * time.Second
@@ -28,21 +32,29 @@ type route struct {
 	noLeader, unreached, unknownKey error // the last error of each kind
 }
 
-func (c *Client) newRoute() route {
+func (c *Client) newRoute() *route {
 	c.members.spread()
-	return route{client: c, node: c.members.node(), begin: time.Now()}
+	return &route{client: c, node: c.members.node(), begin: time.Now()}
+}
+
+// link returns the connection for the current try. If another node connects first, the try moves there.
+func (r *route) link(ctx context.Context, p protocol) (*link, error) {
+	if l := r.node.link(p); l != nil {
+		return l, nil
+	}
+	l, err := r.client.connect(ctx, r.node, p, connectWait)
+	if err == nil && l.node != r.node {
+		r.noteDown(r.node.isDown())
+		r.node = l.node
+	}
+	return l, err
 }
 
 // failed records a try's error, and returns the error that best describes the tries so far.
 func (r *route) failed(err error) error {
 	reason, proven := reasonOf(err), r.node.proven.Load()
-	r.unclear = reason == reasonUnreachable && (!proven || r.node.listens.Load())
-	if r.down == nil {
-		r.down = map[*node]bool{}
-	}
-	if down, tried := r.down[r.node]; down || !tried {
-		r.down[r.node] = reason == reasonUnreachable && !r.unclear
-	}
+	r.unclear = reason == reasonUnreachable && !r.node.isDown()
+	r.noteDown(reason == reasonUnreachable && !r.unclear)
 	switch reason {
 	case reasonNoLeader:
 		r.noLeader = err
@@ -61,6 +73,15 @@ func (r *route) failed(err error) error {
 		err = cmp.Or(r.noLeader, r.unreached, err)
 	}
 	return cmp.Or(r.unknownKey, err) // nodes pause before they refuse a login
+}
+
+func (r *route) noteDown(down bool) {
+	if r.down == nil {
+		r.down = map[*node]bool{}
+	}
+	if wasDown, tried := r.down[r.node]; wasDown || !tried {
+		r.down[r.node] = down
+	}
 }
 
 // lostQuorum reports whether to give up for lack of a quorum. A node gives the same answer during an election, when it is cut
@@ -84,7 +105,7 @@ func (r *route) lostQuorum(last error) bool {
 // call soon knows the new one, while the next node may be the lost leader. And the only proven address may be a load balancer.
 func (r *route) advance(last error) {
 	members := r.client.members
-	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.listens.Load() && members.dependsOn(r.node))
+	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.records.mayListen() && members.dependsOn(r.node))
 	if !r.stayed {
 		members.leave(r.node)
 		r.node = members.node()
