@@ -66,6 +66,9 @@ func (c *Client) lookUp(ctx context.Context, addr string) ([]string, error) {
 }
 
 func (c *Client) explain(err error) error {
+	if errors.Is(err, context.Canceled) { // nobody reads it, and explaining may load the SVID
+		return err
+	}
 	why := explainDial(err, c.source)
 	if brokeInHandshake(err) {
 		return errors.Join(why, errMayListen)
