@@ -52,11 +52,12 @@ func (c *Client) joinRace(first *node, p protocol) (*link, *race) {
 		k.race.askForRound(first)
 		return nil, k.race
 	}
-	r := newRace(c, p, &k.rounds)
+	ctx, cancel := context.WithCancel(c.ctx)
+	r := newRace(c, p, &k.rounds, cancel)
 	k.race = r
 	go func() { // k.wait waits for it
 		defer close(r.done)
-		won := r.run(c.ctx, first)
+		won := r.run(ctx, first)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.race = nil

@@ -22,7 +22,7 @@ type link struct {
 	// For probe.go:
 	replace        func(*link)
 	heard, probing atomic.Bool
-	late           atomic.Bool // nothing has arrived since a probe's time ran out
+	late           atomic.Pointer[context.CancelFunc] // set while a probe is late; it stops the search for a replacement
 }
 
 // open prepares the link's protocol.
@@ -50,7 +50,10 @@ func (l *link) run() {
 func (l *link) Read(p []byte) (int, error) {
 	n, err := l.Conn.Read(p)
 	l.heard.Store(true)
-	l.late.Store(false)
+	if stop := l.late.Load(); stop != nil && n > 0 {
+		l.late.Store(nil)
+		(*stop)()
+	}
 	return n, err
 }
 

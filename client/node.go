@@ -53,7 +53,7 @@ func (n *node) link(p protocol) *link {
 
 // responsiveLink is link, but returns nil for a connection whose probe is late.
 func (n *node) responsiveLink(p protocol) *link {
-	if l := n.link(p); l != nil && !l.late.Load() {
+	if l := n.link(p); l != nil && l.late.Load() == nil {
 		return l
 	}
 	return nil

@@ -69,17 +69,18 @@ func (l *link) checkGRPC() {
 // replace looks for another connection while a link stays silent. The link may only be slow, so it keeps its calls until that
 // connection is ready, or for as long as an attempt may take. Then it closes, and they are retried.
 func (c *Client) replace(old *link) {
-	if old.late.Swap(true) {
+	silent, stop := context.WithTimeout(old.ctx, attemptLimit)
+	defer stop()
+	if !old.late.CompareAndSwap(nil, &stop) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(old.ctx, attemptLimit)
-	defer cancel()
 	isReady := func(n *node) bool { return n.responsiveLink(old.protocol) != nil }
-	for old.late.Load() {
-		if ctx.Err() != nil || slices.ContainsFunc(c.members.all(), isReady) {
-			_ = old.Close()
-			return
-		}
-		_, _ = c.connect(ctx, c.members.other(old.node), old.protocol, connectWait)
+	for silent.Err() == nil && c.ctx.Err() == nil && !slices.ContainsFunc(c.members.all(), isReady) {
+		_, _ = c.connect(silent, c.members.other(old.node), old.protocol, connectWait)
+	}
+	if old.late.Load() == &stop {
+		_ = old.Close()
+	} else if r := c.connectors[old.protocol].running(); r != nil {
+		r.cancel() // otherwise each slow answer would cost the busy nodes a handshake
 	}
 }

@@ -23,6 +23,7 @@ const (
 type race struct {
 	client   *Client
 	protocol protocol
+	cancel   context.CancelFunc
 	asked    chan *node    // holds the first address of the next round
 	done     chan struct{} // closed once winner and failures are final
 	winner   *link         // nil if every attempt failed
@@ -56,9 +57,9 @@ type attempt struct {
 	err    error
 }
 
-func newRace(c *Client, p protocol, past *rounds) *race {
+func newRace(c *Client, p protocol, past *rounds, cancel context.CancelFunc) *race {
 	return &race{
-		client: c, protocol: p, asked: make(chan *node, 1), done: make(chan struct{}), failures: map[*node]error{},
+		client: c, protocol: p, cancel: cancel, asked: make(chan *node, 1), done: make(chan struct{}), failures: map[*node]error{},
 		lookups: map[*node]bool{}, rounds: past, headStart: firstHeadStart, found: make(chan lookup), finished: make(chan *attempt),
 	}
 }
@@ -70,11 +71,10 @@ func (r *race) askForRound(first *node) {
 	}
 }
 
-// run returns the first attempt that connects, or nil once nothing is left to wait for.
+// run returns the first attempt that connects, or nil once nothing is left to wait for. r.cancel must cancel ctx.
 func (r *race) run(ctx context.Context, first *node) *attempt {
 	defer r.running.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	defer r.cancel()
 	r.beginRound(first)
 	for len(r.addresses)+len(r.lookups)+len(r.targets)+len(r.attempts) > 0 {
 		var nextRound <-chan *node
