@@ -107,7 +107,7 @@ def be_patient(monkeypatch: pytest.MonkeyPatch) -> None:
         "_cache_watcher._BEGIN",
     ]
     for kind in ("_sync", "_async"):
-        limits += [f"{kind}.transport.{name}" for name in ("_PROBE_AFTER", "_RETRY_AFTER", "_MEMBERS_WAIT")]
+        limits += [f"{kind}.transport.{name}" for name in ("_PROBE_AFTER", "_RETRY_AFTER")]
         limits.append(f"{kind}.watch.SILENCE")
     for limit in limits:
         monkeypatch.setattr(f"hexr.{limit}", 120.0)

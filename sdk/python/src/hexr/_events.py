@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 SILENCE = 7.0  # a node gives a bookmark every 2 s: after that long its watch is dead
 _MAX_EVENT = 1 << 16
 _RETRY = re.compile(rb"^retry: (\d{1,6})$", re.MULTILINE)  # milliseconds
+_RESUME_WAIT = 20.0  # seconds for a connection
 _STALLED_AFTER = 5.0  # seconds
 
 _KINDS = ("bookmark", "resync", "put", "delete", "undelete", "destroy", "rotate", "overdue")
@@ -94,7 +95,7 @@ class WatchState:
         if self._tries is None or self.begun:
             self._tries = self._shared.tries()
         if self.begun:  # it resumes without end, and only needs to notice that it has stalled
-            self._tries.deadline = time.monotonic() + SILENCE
+            self._tries.deadline = time.monotonic() + _RESUME_WAIT
         return self._query.request(self.cursor), self._tries
 
     def feed(self, chunk: bytes) -> HexrError | None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import inspect
+import select
 import selectors
 import socket
 import threading
@@ -52,9 +53,14 @@ def start(name: str, function: Callable[[], object]) -> None:
         function()
 
 
+def new_selector() -> selectors.BaseSelector:
+    """For a single wait, which costs poll one system call and epoll four. eventlet removes poll."""
+    return selectors.PollSelector() if hasattr(select, "poll") else selectors.DefaultSelector()
+
+
 def wait_for_socket(raw: socket.socket, writing: bool, timeout: float) -> None:
     """Returns when the socket is ready or closed, or after the timeout."""
-    with contextlib.suppress(ValueError), selectors.DefaultSelector() as selector:
+    with contextlib.suppress(ValueError), new_selector() as selector:
         selector.register(raw, selectors.EVENT_WRITE if writing else selectors.EVENT_READ)
         selector.select(timeout)
 

@@ -17,6 +17,7 @@ from .nodes import Nodes
 from .race import Race
 
 MAX_IDLE = 64
+_LINGER = 2.0  # seconds that a race goes on after a call gave up, so that short timeouts also lead past a hung node
 
 Claim = Future[Connection]
 
@@ -29,7 +30,7 @@ class Pool:
         self.svid, self._nodes = svid, nodes
         self.claimed_at = time.monotonic()
         self.epoch: int | None = None  # of its newest connection
-        self._connected_at = -math.inf
+        self._connected_at = self._wanted_until = -math.inf
         self._max_idle = MAX_IDLE
         self._reset()
         _fork.register(self)
@@ -57,6 +58,7 @@ class Pool:
         with self._lock:
             if claim in self._claims:
                 self._claims.remove(claim)
+                self._wanted_until = time.monotonic() + _LINGER
             elif claim.done() and claim.exception() is None:
                 self.give_back(claim.result())
 
@@ -135,24 +137,25 @@ class Pool:
             self._idle.popleft().close()
 
     def _fail(self, err: Exception) -> None:
+        self._wanted_until = -math.inf
         self._silent.clear()
         while self._claims:
             self._claims.popleft().set_exception(err)
 
     def _is_wanted(self) -> bool:
-        return bool(self._claims or self._silent)
+        return bool(self._claims or self._silent) or time.monotonic() < self._wanted_until
 
     def _start_race(self) -> None:
         with self._lock:
             if self._race is not None or not self._is_wanted():
                 return
-            self._race = race = Race(self._nodes, self.svid)
+            self._race = race = Race(self._nodes, self.svid, self._is_wanted)
         _threads.start("hexr-connect", lambda: self._run(race))
 
     def _run(self, race: Race) -> None:
         result: Connection | Exception | None
         try:
-            result = race.run(self._is_wanted)
+            result = race.run()
         except Exception as err:
             result = err
         with self._lock:
@@ -167,6 +170,7 @@ class Pool:
 
     def _add(self, winner: Connection) -> None:
         self.epoch, self._connected_at = winner.epoch, time.monotonic()
+        self._wanted_until = -math.inf
         while self._silent:
             if (silent := self._silent.pop()).record != winner.record:
                 silent.stream.interrupt()

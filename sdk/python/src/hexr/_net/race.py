@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from .. import _threads
 from .._config import Address
 from .._svids import Svid
 from .connection import Connection
@@ -17,7 +18,7 @@ from .lookup import Lookup, is_name
 from .nodes import Nodes
 from .stream import Stream
 
-FIRST_TURN, LONGEST_TURN = 0.3, 4.0  # seconds until the next attempt starts
+FIRST_TURN, LONGEST_TURN = 0.3, 3.0  # seconds of a node's silence until the next attempt starts
 _LIMIT = 20.0  # seconds for a lookup, and again for an attempt
 _LONGEST_PAUSE = 0.5  # seconds between two rounds
 
@@ -33,7 +34,8 @@ class _Attempt:
 class Race:
     """Makes one connection. It blocks, and belongs to one thread."""
 
-    def __init__(self, nodes: Nodes, svid: Svid) -> None:
+    def __init__(self, nodes: Nodes, svid: Svid, is_wanted: Callable[[], bool]) -> None:
+        self._is_wanted = is_wanted
         self._nodes, self._svid, self._epoch = nodes, svid, nodes.epoch
         self._attempts: list[_Attempt] = []  # at most two, the older one first
         self._winner: Connection | None = None
@@ -42,13 +44,13 @@ class Race:
         # A nearby node that keeps refusing calls must not win every race against distant ones.
         self._turn = FIRST_TURN * 2.0 ** min(max(nodes.failures - 1, 0), 3)
 
-    def run(self, is_wanted: Callable[[], bool]) -> Connection | None:
-        """Begins further rounds while a connection is wanted. After that it only finishes its attempts, for the next call.
+    def run(self) -> Connection | None:
+        """Starts attempts while a connection is wanted. After that it only finishes them, for the next call.
         Raises SSLCertVerificationError if a round had no winner, and met a server that is no node."""
         rounds = 0
         try:
             while not self._is_over():
-                if rounds == 0 or is_wanted():
+                if self._is_wanted():
                     self._run_round(self._nodes.round(rounds))
                     rounds += 1
                 elif not self._attempts:
@@ -75,8 +77,9 @@ class Race:
     def _run_round(self, addresses: list[Address]) -> None:
         for address in addresses:
             for record in self._look_up(address):
-                if not self._is_over():
-                    self._take_turn(address, record)
+                self._take_turn(address, record)
+                if self._is_over() or not self._is_wanted():
+                    return
             if self._is_over():
                 return
 
@@ -101,13 +104,11 @@ class Race:
             self._nodes.note(record, accepted=False)
             return
         self._attempts.append(attempt)
-        end = time.monotonic() + self._turn
         while attempt in self._attempts and not self._is_over():
-            if time.monotonic() >= end:
+            if not self._poll(attempt.stream.active_at + self._turn):  # so this process's own delays do not count
                 self._nodes.note(record, attempt.stream.accepted)
                 self._turn = min(2 * self._turn, LONGEST_TURN)
                 return
-            self._poll(end)
 
     def _wait(self, seconds: float, signal: socket.socket | None = None) -> None:
         """Lets the attempts continue for that long, or until the signal is readable."""
@@ -118,7 +119,7 @@ class Race:
 
     def _poll(self, end: float, signal: socket.socket | None = None) -> list[object]:
         """Waits for any socket, advances the attempts, and returns the sockets that were ready."""
-        with selectors.DefaultSelector() as selector:
+        with _threads.new_selector() as selector:
             if signal is not None:
                 selector.register(signal, selectors.EVENT_READ)
             for stream in (attempt.stream for attempt in self._attempts):

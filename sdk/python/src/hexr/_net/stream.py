@@ -19,7 +19,7 @@ from .._tls import peer_ids
 
 T = TypeVar("T")
 
-_CHUNK = 64 << 10  # bytes
+_CHUNK = 16 << 10  # bytes; the most that TLS puts into one record
 
 
 class Stream:
@@ -53,9 +53,9 @@ class Stream:
         if code := self.raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
             raise OSError(code, os.strerror(code))
         self.accepted = True
-        self._complete(self._tls.do_handshake)
-        self._flush()
         with _fork.no_fork():
+            self._complete(self._tls.do_handshake)
+            self._flush()
             ids = peer_ids(self._tls.getpeercert())
         if len(ids) != 1 or not is_node(ids[0], self._cluster_domain):
             raise ssl.SSLCertVerificationError("not a hexrd node of the trust domain")
@@ -67,6 +67,10 @@ class Stream:
 
     def read(self) -> bytes:
         try:
+            if (
+                not self._incoming.pending
+            ):  # saves a futile call of OpenSSL; a read takes a whole record, so it holds nothing
+                self._exchange()
             return self._complete(partial(self._tls.read, _CHUNK))
         except ssl.SSLEOFError:  # as SSLSocket has it; HTTP says where an answer ends
             return b""
@@ -75,12 +79,15 @@ class Stream:
         while True:
             with contextlib.suppress(ssl.SSLWantReadError):
                 return step()
-            self._flush()
-            if data := self.raw.recv(_CHUNK):
-                self._incoming.write(data)
-            else:
-                self._incoming.write_eof()
-            self.active_at = time.monotonic()
+            self._exchange()
+
+    def _exchange(self) -> None:
+        self._flush()
+        if data := self.raw.recv(_CHUNK):
+            self._incoming.write(data)
+        else:
+            self._incoming.write_eof()
+        self.active_at = time.monotonic()
 
     def _flush(self) -> None:
         self._unsent += self._outgoing.read()

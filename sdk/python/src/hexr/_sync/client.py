@@ -329,8 +329,8 @@ class VaultClient:
         lease: the seconds for which an unfinished rotation blocks the next one.
 
         The functions may be coroutine functions. If apply or verify fails, rotate raises VerifyError and the old version
-        stays current. With apply, the new version stays staged: the next rotation verifies it, and applies it again if that
-        fails or there is no verify. Without apply, it is discarded.
+        stays current. With apply, the new version stays staged: the next rotation applies and verifies it again.
+        Without apply, it is discarded.
 
         Raises RotatingError while another rotation has the lease, and VersionConflictError after a put in between, which wins.
         """

@@ -25,8 +25,7 @@ from ..errors import HexrError, NotFoundError
 T = TypeVar("T")
 
 _PROBE_AFTER, _RETRY_AFTER = 1.0, 5.0  # seconds that a node has been silent on a request
-_MEMBERS_WAIT = 1.0  # seconds by which the question for the members may delay a call
-_QUORUM_CHECK = 0.5  # seconds between a waiting call's looks at which nodes are down
+_QUORUM_CHECK = 1.5  # seconds between a waiting call's looks at which nodes are down
 
 
 class Transport(BaseTransport):
@@ -82,7 +81,7 @@ class Transport(BaseTransport):
             self.nodes.served()
             if self.nodes.begin_refresh():
                 with contextlib.suppress(*NO_ANSWER):
-                    wait = min(_MEMBERS_WAIT, tries.deadline - time.monotonic())
+                    wait = min(_RETRY_AFTER, tries.deadline - time.monotonic())
                     self._learn_members(pool, Tries(self.nodes, self.budget, wait))
         return self.check_identity(result)
 
@@ -173,11 +172,12 @@ def _borrow(pool: Pool, tries: Tries) -> Connection:
 
 def complete(step: Callable[[], T], stream: Stream, silence: float, deadline: float = math.inf) -> T:
     """Repeats a step that would block. Raises TimeoutError at the deadline, or once no byte has moved for silence seconds.
-    It looks at the socket before the clock, so a process that wakes up late still finds its answer."""
+    It looks at the socket once more after that time, so a process that wakes up late still finds its answer."""
     while True:
+        looked_at = time.monotonic()
         with contextlib.suppress(BlockingIOError):
             return step()
-        left = min(deadline, stream.active_at + silence) - time.monotonic()
-        if left <= 0:
+        end = min(deadline, stream.active_at + silence)
+        if looked_at >= end:
             raise TimeoutError
-        _threads.wait_for_socket(stream.raw, stream.is_writing, left)
+        _threads.wait_for_socket(stream.raw, stream.is_writing, max(0.0, end - time.monotonic()))
