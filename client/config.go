@@ -81,7 +81,7 @@ type Config struct {
 	callRetries int // Retries of a call that is no stream
 
 	// The network, for tests; nil: the system's.
-	lookupHost  func(ctx context.Context, host string) ([]string, error)
+	lookupHost  func(ctx context.Context, host string) ([]net.IPAddr, error)
 	dialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -179,7 +179,7 @@ func (c Config) withDefaults() Config {
 		c.keySyncWait = keySyncWait
 	}
 	if c.lookupHost == nil {
-		c.lookupHost = net.DefaultResolver.LookupHost
+		c.lookupHost = net.DefaultResolver.LookupIPAddr // unlike LookupHost, it returns as soon as it is cancelled
 	}
 	if c.dialContext == nil {
 		c.dialContext = new(net.Dialer).DialContext

@@ -55,12 +55,13 @@ func (c *Client) lookUp(ctx context.Context, addr string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, err := c.cfg.lookupHost(ctx, name)
+	ips, err := c.cfg.lookupHost(ctx, name)
 	if err != nil {
 		return nil, c.explain(err)
 	}
-	for i, ip := range records {
-		records[i] = net.JoinHostPort(ip, port)
+	records := make([]string, len(ips))
+	for i, ip := range ips {
+		records[i] = net.JoinHostPort(ip.String(), port)
 	}
 	return records, nil
 }

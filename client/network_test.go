@@ -78,7 +78,7 @@ func (n *network) run(t *testing.T, names string, test func(*testing.T, *client.
 
 func (n *network) now() time.Duration { return time.Since(n.began) }
 
-func (n *network) lookUp(ctx context.Context, name string) ([]string, error) {
+func (n *network) lookUp(ctx context.Context, name string) (ips []net.IPAddr, _ error) {
 	takes := n.lookup
 	if name == "unanswered" {
 		takes = forever
@@ -86,7 +86,10 @@ func (n *network) lookUp(ctx context.Context, name string) ([]string, error) {
 	if !sleep.For(ctx, takes) {
 		return nil, &net.DNSError{IsTimeout: true}
 	}
-	return strings.Split(name, "-"), nil
+	for record := range strings.SplitSeq(name, "-") {
+		ips = append(ips, net.IPAddr{IP: net.IPv4(127, 0, 0, record[0])})
+	}
+	return ips, nil
 }
 
 func (n *network) hostAt(record string) host {

@@ -153,6 +153,9 @@ func TestSilentConnectionStaysUntilAnotherIsReady(t *testing.T) {
 				if took := n.now() - stalls.hangsFrom; err != nil || took != takes {
 					t.Errorf("%s beside %+v, after %v: %v", kind, other, took, err)
 				}
+				if synctest.Wait(); n.open.Load() != 1 {
+					t.Errorf("%s beside %+v: %d connections remain", kind, other, n.open.Load())
+				}
 			})
 		}
 	}
