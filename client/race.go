@@ -149,6 +149,9 @@ func (r *race) beginAttempt(ctx context.Context) {
 	}
 	limited, cancel := context.WithTimeout(ctx, attemptLimit)
 	a := &attempt{target: r.targets[0], cancel: cancel}
+	if len(r.attempts) == 0 || r.attempts[0].target != a.target { // the older attempt may have got further
+		a.node.records.note(a.record, errTimedOut) // until something accepts the connection
+	}
 	r.targets, r.attempts = r.targets[1:], append(r.attempts, a)
 	r.nextTurn, r.turnOf = time.After(r.headStart), nil
 	r.running.Go(func() {
@@ -174,7 +177,6 @@ func (r *race) dropAttempt(a *attempt) bool {
 }
 
 func (a *attempt) run(ctx context.Context) {
-	a.node.records.note(a.record, errTimedOut) // until something accepts the connection
 	a.conn, a.err = a.node.dial(ctx, a.target)
 	if !errors.Is(ctx.Err(), context.Canceled) { // that says nothing about the node
 		a.node.records.note(a.record, a.err)
