@@ -30,11 +30,12 @@ func (c *Client) connect(ctx context.Context, first *node, p protocol, wait time
 			return nil, status.FromContextError(ctx.Err()).Err()
 		}
 	}
+	l = cmp.Or(l, first.responsiveLink(p)) // a silent one may have answered meanwhile
 	switch {
 	case c.ctx.Err() != nil:
 		return nil, errClosed
 	case l == nil:
-		return nil, unreachable{first.addr + ": " + asUnreachable(cmp.Or(why, first.records.why())).why}
+		return nil, first.unreachable(why)
 	}
 	return l, nil
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync"
@@ -43,6 +44,11 @@ func (n *node) close() {
 
 // isDown reports whether nothing listens at the address. An unproven one may just be firewalled.
 func (n *node) isDown() bool { return n.proven.Load() && !n.records.mayListen() }
+
+// unreachable is the error for an address that gave no connection. Without a cause, it says how far the attempts have got.
+func (n *node) unreachable(cause error) error {
+	return unreachable{n.addr + ": " + asUnreachable(cmp.Or(cause, n.records.why())).why}
+}
 
 // link returns nil if there is no connection of that protocol.
 func (n *node) link(p protocol) *link {

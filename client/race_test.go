@@ -174,6 +174,24 @@ func TestLostQuorumFailsEarly(t *testing.T) {
 	}
 }
 
+func TestConnectedClientNoticesALostQuorum(t *testing.T) {
+	t.Parallel()
+	n := &network{hosts: []host{{acceptsOne: true, hangsFrom: time.Second, hangsUntil: forever}, gone, gone}}
+	n.run(t, "a,b,c", func(t *testing.T, bot *client.Client) {
+		if err := get(t.Context(), bot); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		for _, want := range []string{"OUTCOME_UNKNOWN", "NOT_REACHED"} { // the second is not sent into the silence
+			began := time.Now()
+			_, err := bot.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
+			if e, ok := errors.AsType[*client.Error](err); !ok || e.Reason != want || time.Since(began) > 5*time.Second {
+				t.Errorf("want %s; after %v: %v", want, time.Since(began), err)
+			}
+		}
+	})
+}
+
 func TestCallsShareFewAttempts(t *testing.T) {
 	t.Parallel()
 	for h, most := range map[host]int32{hung: 15, stopped: 150} {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 // records is what the client knows about the DNS records of one address. A name may have one for each node, as a headless service
@@ -15,6 +16,8 @@ type records struct {
 	lookup error            // why the last lookup failed
 	states map[string]error // by ip:port: why its latest attempt has not connected; nil if it has, or if there was none
 	last   string           // the record of the last connection
+
+	silentSince time.Time // of the first attempt after something last listened
 }
 
 // update takes the result of a lookup, and returns the records in the order to try them. That is random, so that a fleet spreads.
@@ -42,6 +45,18 @@ func (r *records) note(record string, state error) {
 	if state == nil {
 		r.last = record
 	}
+	if state == nil || errors.Is(state, errMayListen) {
+		r.silentSince = time.Time{}
+	} else if r.silentSince.IsZero() {
+		r.silentSince = time.Now()
+	}
+}
+
+// fellSilentAfter reports whether attempts began to go unanswered after t, and for longer than a connection needs.
+func (r *records) fellSilentAfter(t time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.silentSince.After(t) && time.Since(r.silentSince) >= connectWait
 }
 
 // why says why the address has given no connection. A name is only down if all of its records are.

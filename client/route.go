@@ -39,7 +39,7 @@ func (c *Client) newRoute() *route {
 
 // link returns the connection for the current try. If another node connects first, the try moves there.
 func (r *route) link(ctx context.Context, p protocol) (*link, error) {
-	if l := r.node.link(p); l != nil {
+	if l := r.node.responsiveLink(p); l != nil {
 		return l, nil
 	}
 	l, err := r.client.connect(ctx, r.node, p, connectWait)
@@ -70,6 +70,9 @@ func (r *route) failed(err error) error {
 		return err
 	}
 	if cfg := r.client.cfg; cfg.quorumWait < cfg.Timeout && time.Since(r.begin) >= cfg.quorumWait { // it was waiting for an election
+		if r.node.isDown() { // as the search for another connection has found
+			err = fromStatus(r.node.unreachable(nil))
+		}
 		err = cmp.Or(r.noLeader, r.unreached, err)
 	}
 	return cmp.Or(r.unknownKey, err) // nodes pause before they refuse a login
@@ -88,7 +91,11 @@ func (r *route) noteDown(down bool) {
 // off, and when the quorum is lost. So only a majority that is down ends a call early.
 func (r *route) lostQuorum(last error) bool {
 	down, wait := 0, r.client.cfg.quorumWait
-	for _, isDown := range r.down {
+	for _, n := range r.client.members.all() {
+		isDown, tried := r.down[n]
+		if !tried { // a race may have tried it
+			isDown = n.isDown() && n.records.fellSilentAfter(r.begin)
+		}
 		if isDown {
 			down++
 		}
