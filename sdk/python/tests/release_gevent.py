@@ -113,3 +113,27 @@ def test_background_work_stops_in_a_forked_child(vault: VaultClient) -> None:
     """Greenlets survive a fork, unlike threads."""
     done = subprocess.run([sys.executable, "-c", PATCH + FORK], capture_output=True, text=True, timeout=240)
     assert (done.stdout, done.stderr) == ("2 2 value\n", "")
+
+
+THREAD_POOL = """
+import os, gevent
+from hexr import VaultClient
+
+def read(_):
+    return VaultClient().get("K")
+
+threads = gevent.get_hub().threadpool
+values = {read(0), *threads.map(read, range(6))}
+threads.kill()
+if (child := os.fork()) == 0:
+    print(*values, read(0), flush=True)
+    os._exit(0)
+os.waitpid(child, 0)
+print(*{greenlet.get() for greenlet in [gevent.spawn(read, 0) for _ in range(8)]})
+"""
+
+
+def test_native_threads_leave_the_others_working(vault: VaultClient) -> None:
+    vault.put("K", "value")
+    done = subprocess.run([sys.executable, "-c", PATCH + THREAD_POOL], capture_output=True, text=True, timeout=240)
+    assert (done.stdout, done.stderr) == ("value value\nvalue\n", "")

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
+import anyio.to_thread
 import pytest
 
 from hexr import AsyncVaultClient, IdentityError, UnavailableError, VaultClient, _arrivals, _identity, hexr_agent, vault
@@ -62,12 +63,13 @@ def test_a_declared_role_is_awaited_off_the_loop(issue: Issue, relay: Relay, age
             return await client.get("WHO")
 
     async def arrive() -> None:
-        await asyncio.to_thread(eventually, lambda: relay.connections > 3)
+        await anyio.to_thread.run_sync(eventually, lambda: relay.connections > 3)
         issue(early, late)
 
     async def serve() -> None:
         async with AsyncVaultClient(role=late) as pinned:
-            assert list(await asyncio.gather(decorated(), pinned.get("WHO"), arrive())) == [late, late, None]
+            calls = [pinned.get("WHO"), *(decorated() for _ in range(45))]  # anyio has 40 threads, and arrive needs one
+            assert list(await asyncio.gather(*calls, arrive())) == [*[late] * 46, None]
 
     issue(early)
     asyncio.run(serve())

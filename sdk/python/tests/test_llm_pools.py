@@ -8,14 +8,17 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
+from unittest.mock import MagicMock
 
 import pytest
 import trio
 import uvloop
 
 from hexr import AsyncVaultClient, VaultClient, async_hexr_llm, hexr_agent, hexr_llm
+from hexr._sync import llm_client
 
 from .conftest import PROVIDERS, BecomeFn, eventually
 from .fakes import Provider, certified, provider
@@ -96,6 +99,22 @@ def test_a_loop_that_was_not_shut_down_leaks_no_connection(server: Provider) -> 
 def test_a_stream_that_nobody_reads_gives_up_its_connection(server: Provider) -> None:
     hexr_llm(**question(server), stream=True)
     eventually(lambda: server.closed)
+
+
+def test_a_stream_may_be_collected_inside_its_pool(server: Provider) -> None:
+    stream = hexr_llm(**question(server), stream=True)
+    with ExitStack() as inside:
+        for pool in llm_client._pools._pools.values():
+            inside.enter_context(pool.transport._pool._optional_thread_lock)
+        del stream
+    eventually(lambda: server.closed)
+
+
+def test_a_stubbed_library_sends_nothing(server: Provider, monkeypatch: pytest.MonkeyPatch) -> None:
+    hexr_llm(**question(server))
+    monkeypatch.setitem(sys.modules, "openai", stub := MagicMock())
+    hexr_llm(**question(server), stream=True)
+    assert stub.OpenAI.called and len(server.requests) == 1
 
 
 FIRST_REQUESTS = """

@@ -49,15 +49,15 @@ def in_new_pod(laptop: Laptop, early: str, late: str, program: str, flags: str =
     complete = laptop.sh(f"hexrd dev exec {early},{late} -- printenv SPIFFE_ENDPOINT_SOCKET").stdout.strip()
     (broker,) = Path(first.removeprefix("unix://")).parent.glob("broker-[!i]*.sock")
     command = ["hexrd", "run", *flags.split(), "--", "python", "-c", PRELUDE + program]
-    with open_relay() as relay:
+    with open_relay() as relay, open(laptop.home / "said", "w") as log:
         relay.target = first
         env = laptop.env | {"HEXR_ADDR": nodes, "HEXR_BROKER": str(broker), "SPIFFE_ENDPOINT_SOCKET": relay.address}
-        pipe = subprocess.PIPE
-        with subprocess.Popen(command, cwd=laptop.home, env=env, stdout=pipe, stderr=pipe, bufsize=0) as run:
+        with subprocess.Popen(command, cwd=laptop.home, env=env, stdout=subprocess.PIPE, stderr=log, bufsize=0) as run:
             assert run.stdout is not None
             run.stdout.readline()
             relay.target = complete
-            output, said = map(bytes.decode, run.communicate(timeout=240))
+            output = run.communicate(timeout=240)[0].decode()
+    said = (laptop.home / "said").read_text()
     assert run.returncode == 0, said
     return output, said
 
@@ -84,6 +84,10 @@ def test_a_model_call_awaits_a_pinned_role_off_the_loop(laptop: Laptop) -> None:
 from hexr import async_hexr_llm
 
 async def ask():
+    try:
+        await async_hexr_llm(provider="openai", model="gpt-4o", prompt="Why?", vault=AsyncVaultClient(role="editor", timeout=0.2))
+    except HexrError as err:
+        assert "within the call's timeout" in str(err)
     asyncio.get_running_loop().call_soon(issue_the_rest)
     await async_hexr_llm(provider="openai", model="gpt-4o", prompt="Why?", vault=AsyncVaultClient(role="editor"))
 
@@ -118,6 +122,20 @@ def test_a_lone_role_needs_no_file(laptop: Laptop) -> None:
     child = PRELUDE + 'assert send(key("writer")) == 200'
     program = f'os.remove(os.environ["HEXR_ROLES"]); os.execlp("python", "python", "-c", {child!r})'
     in_new_pod(laptop, "dev/crew/writer", "/ns/mesh", program)
+    assert laptop.users()[-1] == "crew/writer"
+
+
+def test_without_its_file_a_lone_role_does_not_become_a_late_main(laptop: Laptop) -> None:
+    child = f"""{PRELUDE}
+import time
+of_writer = key("writer")
+issue_the_rest()
+while "main cannot use hidden keys" not in open("said").read():
+    time.sleep(0.05)
+assert send(of_writer) == 200
+"""
+    program = f'os.remove(os.environ["HEXR_ROLES"]); os.execlp("python", "python", "-c", {child!r})'
+    in_new_pod(laptop, "dev/crew/writer", "dev/crew/main", program)
     assert laptop.users()[-1] == "crew/writer"
 
 

@@ -11,6 +11,7 @@ import pytest
 
 from hexr import AsyncVaultClient, UnavailableError, VaultClient
 
+from . import tlsserver
 from .conftest import eventually, fetch_svid, idle, still_open
 from .relay import relay
 
@@ -102,6 +103,15 @@ def test_a_late_probe_keeps_the_old_connection(nodes, thread, monkeypatch):
     nodes[0].running.set()
     call.result()
     assert old in idle(vault)
+
+
+def test_an_untrusted_address_does_not_end_a_slow_attempt(nodes, cluster, thread, monkeypatch):
+    monkeypatch.setattr("hexr._net.race.LONGEST_TURN", 600.0)
+    with tlsserver.serve(tlsserver.context(cluster, "acme/stranger")) as stranger:
+        call = thread.submit(VaultClient(f"{nodes[0].address},127.0.0.1:{stranger.port}").exists, "K")
+        eventually(lambda: call.done() or len(stranger.handshakes) > 2)
+        nodes[0].running.set()
+        assert call.result() is False
 
 
 def test_a_process_finds_a_hung_node_once(nodes, request):

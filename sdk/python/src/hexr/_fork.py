@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+
 # Imports under no_fork() make loggers, so a fork must take our lock before logging's. Later fork hooks run first.
 import logging as logging
 import os
@@ -38,8 +40,9 @@ def no_fork() -> threading.RLock:
 def _in_child() -> None:
     global _no_fork
     _no_fork = threading.RLock()
-    for obj in list(_objects):
-        obj.forked()
+    with contextlib.ExitStack() as each:  # one that raises must not leave the others with their parent's state
+        for obj in list(_objects):
+            each.callback(obj.forked)
 
 
 os.register_at_fork(

@@ -96,6 +96,10 @@ class Source:
         only_denied_others = unnamed <= fetched.denied and fetched.has_role(declared)
         return not fetched.needs_names(declared) or not unnamed or only_denied_others
 
+    def expects(self, declared: Declared) -> bool:
+        """Whether svid() would wait for the declared role if it were missing."""
+        return self._arrivals.expects(declared.process)
+
     def should_look(self, declared: Declared) -> bool:
         """Whether the code's role may have arrived since the last fetch."""
         fetched = self._fetched
@@ -145,7 +149,7 @@ class Source:
 
     def _awaits(self, fetched: Fetched, declared: Declared) -> bool:
         """A role has arrived when it has its SVID and, under `hexrd run`, its placeholders."""
-        if not self._arrivals.expects(declared.process):
+        if not self.expects(declared):
             return False
         late_placeholders = bool(_rolesfile.roles) and _rolesfile.lacks(declared)  # a lost file does not come back
         return fetched.lacks(declared) or late_placeholders

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import inspect
+import math
 import re
 import types
 import typing
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
-from . import _annotations
+from . import _annotations, _context
 from ._api import listed
 from ._call import Call, wrap
 from ._roles.calls import as_declared
@@ -115,9 +116,11 @@ class _Injection:
             return self.fill(call, client().get_secrets(paths, optional=optional)) if paths else call
 
         async def prepare_async(given: Call) -> Call:
-            from ._tasks import in_thread  # it brings asyncio
+            from ._async.arrival import in_role_thread  # it brings asyncio
 
-            call = self.fill(self.bind(given), await in_thread(self.brokered) if may_wait() else self.brokered())
+            bound, declared = self.bind(given), _context.declare()
+            brokered = await in_role_thread(declared, math.inf, self.brokered) if may_wait(declared) else self.brokered()
+            call = self.fill(bound, brokered)
             paths, optional = self.missing(call)
             return self.fill(call, await async_client().get_secrets(paths, optional=optional)) if paths else call
 

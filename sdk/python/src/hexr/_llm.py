@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import json
 import logging
+import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -294,10 +295,10 @@ def _check(url: str) -> str:
 
 
 def _route(
-    provider: OpenAI | Anthropic, secret: str | None, base_url: str | None, declared: Declared | None
+    provider: OpenAI | Anthropic, secret: str | None, base_url: str | None, declared: Declared | None, deadline: float
 ) -> tuple[str, str]:
     """The base URL for that key, and its placeholder if it has one. A plain key goes past the broker, which takes none."""
-    text = placeholder(secret, declared) if secret else variable(provider.secret, declared)
+    text = placeholder(secret, declared, deadline) if secret else variable(provider.secret, declared, deadline)
     if base_url and base_url.rstrip("/") != provider.base_url.rstrip("/"):
         _check(base_url)
         if url := through_broker(base_url) if text else base_url:
@@ -323,14 +324,15 @@ def question(
     timeout: float,
     options: dict[str, Any],
     declared: Declared | None = None,
+    deadline: float = math.inf,
 ) -> Question:
-    """InvalidRequestError where that is none, or would send a key in clear."""
+    """InvalidRequestError where that is none, or would send a key in clear. A late role is awaited until the deadline."""
     chosen = _PROVIDERS.get(provider or "")
     if chosen is None:
         raise InvalidRequestError(f"provider must be one of {', '.join(_PROVIDERS)}; for others, use hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
-    url, stand_in = _route(chosen, secret, base_url, declared)
+    url, stand_in = _route(chosen, secret, base_url, declared, deadline)
     try:
         messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
     except (TypeError, ValueError):

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import atexit
 import os
+import threading
 from collections.abc import AsyncGenerator, Callable, Hashable
 from http.cookiejar import CookieJar
 from typing import Any
 
-from . import _fork
+from . import _fork, _threads
 
 
 class _NoCookies(CookieJar):
@@ -33,7 +34,15 @@ class Pools:
         _fork.register(self)
 
     def get(self, route: Hashable, make: Callable[[], Pool]) -> Pool:
-        return self._pools.get(route) or self._pools.setdefault(route, make())
+        pools, hub = self._pools, _threads.hub()
+        if hub is not None and not hub.main_hub:  # a thread of gevent's pool, whose connections must end with it
+            pools = vars(hub).setdefault(f"_hexr_pools_{os.getpid()}", {})
+        if route not in pools:
+            pool = make()
+            # The garbage collector may close an abandoned stream while this thread holds httpcore's lock.
+            pool.transport._pool._optional_thread_lock = threading.RLock()
+            pools.setdefault(route, pool)
+        return pools[route]
 
     def forked(self) -> None:
         self._close()  # this sends nothing, so the parent's connections stay open

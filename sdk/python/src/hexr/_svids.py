@@ -74,6 +74,8 @@ class Fetched:
                 self.denied.add(spiffe_id)
                 unknown = err.with_traceback(None)
         if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
+            if declared.process and isinstance(unknown, IdentityError):
+                unknown.add_note(f"if that SVID is not meant for {declared}, register that role with your Workload API")
             raise unknown
         # Remember those that the cluster doesn't know, such as a mesh's. Otherwise every call would ask again.
         for spiffe_id in self.svids.keys() - self.denied:

@@ -21,8 +21,8 @@ Lock = anyio.Lock
 sleep = anyio.sleep
 
 # anyio 4.7 renamed these.
-_wait_readable = getattr(anyio, "wait_readable", None) or anyio.wait_socket_readable
-_wait_writable = getattr(anyio, "wait_writable", None) or anyio.wait_socket_writable
+_wait_readable = getattr(anyio, "wait_readable", None) or anyio.wait_socket_readable  # pyright: ignore[reportDeprecated]
+_wait_writable = getattr(anyio, "wait_writable", None) or anyio.wait_socket_writable  # pyright: ignore[reportDeprecated]
 
 
 async def wait_for_socket(raw: socket.socket, writing: bool, timeout: float) -> None:

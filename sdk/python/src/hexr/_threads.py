@@ -16,6 +16,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
+from importlib import import_module
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -51,6 +52,19 @@ def start(name: str, function: Callable[[], object]) -> None:
         Thread(target=function, name=name, daemon=True).start()
     except RuntimeError:
         function()
+
+
+def hub() -> Any:
+    """gevent's event loop for this native thread, or None without its patch. Its sockets and greenlets work only there."""
+    return import_module("gevent").get_hub() if socket.socket.__module__.startswith("gevent") else None
+
+
+def new_socket(family: socket.AddressFamily) -> socket.socket:
+    """A socket that never blocks, and that any thread may close."""
+    make = socket.socket if hub() is None else import_module("gevent.monkey").get_original("socket", "socket")
+    raw: socket.socket = make(family)
+    raw.setblocking(False)
+    return raw
 
 
 def new_selector() -> selectors.BaseSelector:

@@ -3,7 +3,9 @@ package program
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -89,6 +91,10 @@ func (l *lateRoles) reaches(secret *hexrv1.SecretInfo) bool {
 
 // serve routes a role's placeholders, and only then gives them to the program.
 func (l *lateRoles) serve(ctx context.Context, r *role) error {
+	// A process that found no file uses untagged placeholders for its lone role, so those must not move to main.
+	if _, err := os.Stat(l.front.rolesFile.path); err != nil {
+		return fmt.Errorf("the file in %s is missing, so restart the program: %w", rolesEnv, err)
+	}
 	all := slices.Concat(l.served, roles{r})
 	own, err := l.front.routeOf(ctx, r)
 	if err != nil {

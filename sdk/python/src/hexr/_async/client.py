@@ -39,6 +39,7 @@ from .._secret_request import SecretRequest
 from .._spiffe import Declared, Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
+from .arrival import in_role_thread
 from .level import require_level
 
 if TYPE_CHECKING:
@@ -172,8 +173,9 @@ class AsyncVaultClient:
 
     async def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            find = partial(placeholders.placeholder, path, self._declared, self._transport.tries().deadline)
-            placeholder = await _tasks.in_thread(find) if placeholders.may_wait(self._declared) else find()
+            declared, deadline = self._declared, self._transport.tries().deadline
+            find = partial(placeholders.placeholder, path, declared, deadline)
+            placeholder = await in_role_thread(declared, deadline, find) if placeholders.may_wait(declared) else find()
             return placeholder or await self.get(path, scope=scope)
 
     async def get_secrets(

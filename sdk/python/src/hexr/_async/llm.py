@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
@@ -13,6 +13,7 @@ from .._llm_http import service_host
 from .._llm_libraries import Library
 from .._roles.placeholders import may_wait
 from ..errors import HexrError, InvalidRequestError
+from .arrival import in_role_thread
 from .llm_client import http_client, load_library, provider_client
 from .llm_stream import AsyncAnswerStream, stream_of
 
@@ -119,17 +120,15 @@ def async_hexr_llm(
         return client
     if stream:
         options["stream"] = True
-    declared = vault._declared if vault else None  # pyright: ignore[reportPrivateUsage]
-    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options, declared)
-    if declared is not None and may_wait(declared):  # a decorator has already waited for its own role
-        return _answer_for_late_role(prepare, vault)
-    return _answer(prepare(), vault)
+    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options)
+    if vault is None:  # a decorator has already waited for its role
+        return _answer(prepare(), vault)
+    declared, deadline = vault._declared, vault._transport.tries().deadline  # pyright: ignore[reportPrivateUsage]
 
+    async def answer_once_the_role_is_there() -> Answer | AsyncIterator[str]:
+        return await _answer(await in_role_thread(declared, deadline, partial(prepare, declared, deadline)), vault)
 
-async def _answer_for_late_role(
-    prepare: Callable[[], Question], vault: AsyncVaultClient | None
-) -> Answer | AsyncIterator[str]:
-    return await _answer(await _tasks.in_thread(prepare), vault)
+    return answer_once_the_role_is_there() if may_wait(declared) else _answer(prepare(declared, deadline), vault)
 
 
 async def _answer(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncIterator[str]:

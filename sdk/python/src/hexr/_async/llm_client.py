@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib import import_module
 from typing import Any
 
 from .. import _tasks
@@ -34,7 +35,8 @@ async def http_client(library: Library, asked: Question, url: str) -> Any:
 
 async def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
     """A client of the provider's library that heeds no change of the environment since hexr was imported."""
-    make = library.module.AsyncOpenAI if asked.provider.name == "openai" else library.module.AsyncAnthropic
+    module: Any = import_module(asked.provider.name)  # a test may have replaced it since it was loaded
+    make = module.AsyncOpenAI if asked.provider.name == "openai" else module.AsyncAnthropic
     http = await http_client(library, asked, asked.base_url)
     # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
     is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]

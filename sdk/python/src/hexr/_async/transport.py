@@ -6,6 +6,7 @@ import contextlib
 import math
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any, TypeVar
 
 from .. import _api, _fork, _identity, _tasks
@@ -20,6 +21,7 @@ from .._net.wire import CALLS, NO_ANSWER, BaseTransport, NotSent, busy, failure
 from .._spiffe import Declared
 from .._svids import Ask
 from ..errors import HexrError, NotFoundError
+from .arrival import in_role_thread
 
 T = TypeVar("T")
 
@@ -111,10 +113,8 @@ class AsyncTransport(BaseTransport):
         """The pool of the current SVID. It returns its error, like a try: an earlier one may have been applied."""
         try:
             source = _identity.source()
-            if source.ready(self.declared):
-                svid = source.svid(self.declared, self._ask, tries.deadline)
-            else:
-                svid = await _tasks.in_thread(source.svid, self.declared, self._ask, tries.deadline)
+            choose = partial(source.svid, self.declared, self._ask, tries.deadline)
+            svid = choose() if source.ready(self.declared) else await in_role_thread(self.declared, tries.deadline, choose)
         except HexrError as err:
             return err.with_traceback(None)
         self.svid = svid

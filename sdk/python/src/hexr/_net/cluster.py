@@ -6,7 +6,7 @@ import functools
 import threading
 import time
 
-from .. import _fork
+from .. import _fork, _threads
 from .._config import Address
 from .._svids import Svid
 from .nodes import Nodes
@@ -21,26 +21,27 @@ class Cluster:
     def __init__(self, nodes: Nodes) -> None:
         self.nodes = nodes
         self._lock = threading.RLock()
-        self._pools: dict[str, Pool] = {}  # by SPIFFE ID
+        self._pools: dict[tuple[str, object], Pool] = {}
         _fork.register(self)
 
     def pool(self, svid: Svid) -> Pool:
         """The pool for exactly that certificate and trust bundle."""
+        key = svid.spiffe_id, _threads.hub()
         with self._lock:
-            pool = self._pools.get(svid.spiffe_id)
+            pool = self._pools.get(key)
             if pool is not None:
                 if pool.svid is svid:
                     return pool
                 pool.retire()
                 self.nodes.leave(pool.epoch)  # a renewal needs a handshake anyway, so it spreads a fleet after a restart
             self._retire_unused()
-            pool = self._pools[svid.spiffe_id] = Pool(self.nodes, svid)
+            pool = self._pools[key] = Pool(self.nodes, svid)
             return pool
 
     def _retire_unused(self) -> None:
-        for spiffe_id, pool in list(self._pools.items()):
+        for key, pool in list(self._pools.items()):
             if time.monotonic() - pool.claimed_at > _UNUSED_AFTER:
-                self._pools.pop(spiffe_id).retire()
+                self._pools.pop(key).retire()
 
     def close(self) -> None:
         """For a cluster that is not shared. A later call makes new connections."""

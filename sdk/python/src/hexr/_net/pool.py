@@ -32,6 +32,7 @@ class Pool:
         self.epoch: int | None = None  # of its newest connection
         self._connected_at = self._wanted_until = -math.inf
         self._max_idle = MAX_IDLE
+        self._closed = False
         self._reset()
         _fork.register(self)
 
@@ -47,10 +48,12 @@ class Pool:
         claim = Claim()
         with self._lock:
             self.claimed_at = time.monotonic()
-            if connection := self._take_idle():
+            if self._closed:
+                claim.set_exception(ConnectionAbortedError())
+            elif connection := self._take_idle():
                 claim.set_result(connection)
-                return claim
-            self._claims.append(claim)
+            else:
+                self._claims.append(claim)
         self._start_race()
         return claim
 
@@ -73,7 +76,8 @@ class Pool:
     @contextlib.contextmanager
     def probing(self, silent: Connection) -> Generator[None]:
         """Races for a new connection while the caller keeps waiting for a silent one. If another node wins, the silent one
-        is interrupted. A node that only waits for a quorum wins itself, since it still answers handshakes."""
+        is interrupted. A node that only waits for a quorum wins itself, since it still answers handshakes. Behind a
+        load balancer the winner says nothing about that node, so only another record counts."""
         with self._lock:
             has_answered_since = silent.epoch == self.epoch and self._connected_at > silent.stream.active_at
             if not has_answered_since:
@@ -88,7 +92,7 @@ class Pool:
     def why_none(self) -> OSError:
         """Why a claim is still waiting."""
         race = self._race
-        return TimeoutError() if race is not None and race.is_under_way() else ConnectionError()
+        return race.why_no_winner() if race else ConnectionError()
 
     def retire(self) -> None:
         """From now on it keeps no idle connection. Calls that already use it continue."""
@@ -97,8 +101,9 @@ class Pool:
             self._trim()
 
     def close(self) -> None:
-        """Retires it, and fails the claims that wait."""
+        """Retires it, and fails all claims from now on."""
         with self._lock:
+            self._closed = True
             self.retire()
             self._fail(ConnectionAbortedError())
             if self._race is not None:
@@ -145,14 +150,19 @@ class Pool:
     def _is_wanted(self) -> bool:
         return bool(self._claims or self._silent) or time.monotonic() < self._wanted_until
 
+    def _needs_race(self) -> bool:
+        return self._race is None and self._is_wanted()
+
     def _start_race(self) -> None:
+        if self._needs_race():
+            _threads.start("hexr-connect", self._run_race)
+
+    def _run_race(self) -> None:
+        """The thread registers its race itself, so a caller that a signal interrupts cannot leave one that never runs."""
         with self._lock:
-            if self._race is not None or not self._is_wanted():
+            if not self._needs_race():
                 return
             self._race = race = Race(self._nodes, self.svid, self._is_wanted)
-        _threads.start("hexr-connect", lambda: self._run(race))
-
-    def _run(self, race: Race) -> None:
         result: Connection | Exception | None
         try:
             result = race.run()

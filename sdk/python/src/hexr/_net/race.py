@@ -46,7 +46,7 @@ class Race:
 
     def run(self) -> Connection | None:
         """Starts attempts while a connection is wanted. After that it only finishes them, for the next call.
-        Raises SSLCertVerificationError if a round had no winner, and met a server that is no node."""
+        Raises SSLCertVerificationError if it has met a server that is no node, and the others have had their time."""
         rounds = 0
         try:
             while not self._is_over():
@@ -55,7 +55,8 @@ class Race:
                     rounds += 1
                 elif not self._attempts:
                     break
-                if self._untrusted is not None and not self._is_over():
+                slow_node_may_win = bool(self._attempts) and self._turn < LONGEST_TURN
+                if self._untrusted is not None and not slow_node_may_win and not self._is_over():
                     raise self._untrusted
                 self._wait(random.SystemRandom().uniform(0, _LONGEST_PAUSE))
             return self._winner
@@ -63,9 +64,9 @@ class Race:
             for attempt in self._attempts:
                 attempt.stream.close()
 
-    def is_under_way(self) -> bool:
-        """Whether some node has neither answered nor refused. Any thread may ask."""
-        return bool(self._attempts)
+    def why_no_winner(self) -> OSError:
+        """Any thread may ask."""
+        return self._untrusted or (TimeoutError() if self._attempts else ConnectionError())
 
     def cancel(self) -> None:
         """Makes run return after its current wait. Any thread may call it."""

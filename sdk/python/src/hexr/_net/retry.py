@@ -129,7 +129,7 @@ class Tries:
         down, waited = self._nodes.down(), time.monotonic() - self._began
         if len(down) > len(self._nodes.addresses) // 2:
             return waited >= self._quorum_wait
-        return down == self._nodes.proven and self._outlasted_election()
+        return down >= self._nodes.proven and self._outlasted_election()
 
     def _outlasted_election(self) -> bool:
         return time.monotonic() - self._began >= max(self._quorum_wait, _ELECTION_WAIT)

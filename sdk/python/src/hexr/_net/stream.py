@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
-from .. import _fork
+from .. import _fork, _threads
 from .._config import Address
 from .._spiffe import is_node
 from .._svids import Svid
@@ -37,9 +37,8 @@ class Stream:
         self.active_at = time.monotonic()  # when bytes last moved
         with _fork.no_fork():
             self._tls = svid.tls.wrap_bio(self._incoming, self._outgoing)
-            self.raw = socket.socket(socket.AF_INET6 if ":" in record[0] else socket.AF_INET)
+            self.raw = _threads.new_socket(socket.AF_INET6 if ":" in record[0] else socket.AF_INET)
             _fork.register(self)
-        self.raw.setblocking(False)
         self.raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with contextlib.suppress(BlockingIOError):
             self.raw.connect(record)
@@ -112,4 +111,9 @@ class Stream:
             self.close()
 
     def forked(self) -> None:
-        self.close()  # the child's descriptor only: the parent's connection stays open
+        """Gives up the child's descriptor. The parent's connection stays open."""
+        if _threads.hub() is None:
+            self.close()
+        elif self.raw.fileno() != -1:  # a greenlet may still wait for it, and gevent aborts on a closed one
+            with _threads.new_socket(socket.AF_UNIX) as unconnected:
+                os.dup2(unconnected.fileno(), self.raw.fileno(), inheritable=False)

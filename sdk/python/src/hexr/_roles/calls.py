@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
+import math
 import sys
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
@@ -47,9 +48,11 @@ def run_as(
     async def checked_async(call: Call) -> Call:
         if not check or not _check_waits(choose(call)):  # the threads may all be busy: FastAPI shares them
             return checked(call)
-        from .. import _tasks  # it brings asyncio
+        from .._async.arrival import in_role_thread  # it brings asyncio
 
-        return await _tasks.in_thread(checked, call)
+        with _context.entered(choose(call)):
+            declared = _context.declare()
+        return await in_role_thread(declared, math.inf, functools.partial(checked, call))
 
     return wrap(function, checked, checked_async, lambda call: within(choose(call)), returned.from_call)
 

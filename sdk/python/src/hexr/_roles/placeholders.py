@@ -9,8 +9,8 @@ from .._spiffe import Declared
 from ..errors import IdentityError
 
 _LACKING = (
-    "`hexrd run` has given this role no placeholders: restart it. The file in HEXR_ROLES was removed, or the run could not "
-    "add the role. If a logout removes the file, set XDG_RUNTIME_DIR to a directory that stays"
+    "`hexrd run` has given this role no placeholders: restart it. The file in HEXR_ROLES is missing, or the run could not "
+    "add the role. For a missing file, set XDG_RUNTIME_DIR to a writable directory that outlasts a logout"
 )
 
 
@@ -21,18 +21,17 @@ def placeholder(path: str, declared: Declared | None = None, deadline: float = m
     return _allowed(_placeholders.find(path, declared), declared, lacking, deadline)
 
 
-def variable(name: str, declared: Declared | None = None) -> str:
+def variable(name: str, declared: Declared | None = None, deadline: float = math.inf) -> str:
     """The role's placeholder in a variable, or ""."""
     declared = declared or _context.declare()
-    lacking = _still_lacking(declared)
+    lacking = _still_lacking(declared, deadline)
     for its in _rolesfile.roles.values() if declared.barred else ():  # it may stand for another secret in each role
-        _allowed(its.get(name, ""), declared, lacking)
-    return _allowed(_placeholders.variables(declared).get(name, ""), declared, lacking)
+        _allowed(its.get(name, ""), declared, lacking, deadline)
+    return _allowed(_placeholders.variables(declared).get(name, ""), declared, lacking, deadline)
 
 
-def may_wait(declared: Declared | None = None) -> bool:
+def may_wait(declared: Declared) -> bool:
     """Whether the role may be late, so that a coroutine must get its placeholders in a thread."""
-    declared = declared or _context.declare()
     with _fork.no_fork():
         from .. import _identity
         from .._net import wire  # it brings ssl
@@ -40,7 +39,7 @@ def may_wait(declared: Declared | None = None) -> bool:
     return bool(declared.process) and wire.local is None and not _identity.source().ready(declared)
 
 
-def _still_lacking(declared: Declared, deadline: float = math.inf) -> bool:
+def _still_lacking(declared: Declared, deadline: float) -> bool:
     """Waits for a declared role's own placeholders, and reports whether that was in vain."""
     if not declared.process or not _rolesfile.lacks(declared):
         return False
@@ -50,7 +49,7 @@ def _still_lacking(declared: Declared, deadline: float = math.inf) -> bool:
     return lacks_placeholders(declared, deadline)
 
 
-def _allowed(text: str, declared: Declared, lacking: bool, deadline: float = math.inf) -> str:
+def _allowed(text: str, declared: Declared, lacking: bool, deadline: float) -> str:
     if not text:
         return ""
     if lacking:  # the text is the environment's, and its requests would be another role's

@@ -40,6 +40,7 @@ from .._secret_request import SecretRequest
 from .._spiffe import Declared, Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
+from .arrival import in_role_thread
 from .level import require_level
 
 if TYPE_CHECKING:
@@ -173,8 +174,9 @@ class VaultClient:
 
     def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            find = partial(placeholders.placeholder, path, self._declared, self._transport.tries().deadline)
-            placeholder = _threads.in_thread(find) if placeholders.may_wait(self._declared) else find()
+            declared, deadline = self._declared, self._transport.tries().deadline
+            find = partial(placeholders.placeholder, path, declared, deadline)
+            placeholder = in_role_thread(declared, deadline, find) if placeholders.may_wait(declared) else find()
             return placeholder or self.get(path, scope=scope)
 
     def get_secrets(

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Callable
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
@@ -14,6 +14,7 @@ from .._llm_http import service_host
 from .._llm_libraries import Library
 from .._roles.placeholders import may_wait
 from ..errors import HexrError, InvalidRequestError
+from .arrival import in_role_thread
 from .llm_client import http_client, load_library, provider_client
 from .llm_stream import AnswerStream, stream_of
 
@@ -120,17 +121,15 @@ def hexr_llm(
         return client
     if stream:
         options["stream"] = True
-    declared = vault._declared if vault else None  # pyright: ignore[reportPrivateUsage]
-    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options, declared)
-    if declared is not None and may_wait(declared):  # a decorator has already waited for its own role
-        return _answer_for_late_role(prepare, vault)
-    return _answer(prepare(), vault)
+    prepare = partial(question, provider, model, prompt, system, secret, base_url, timeout, options)
+    if vault is None:  # a decorator has already waited for its role
+        return _answer(prepare(), vault)
+    declared, deadline = vault._declared, vault._transport.tries().deadline  # pyright: ignore[reportPrivateUsage]
 
+    def answer_once_the_role_is_there() -> Answer | Iterator[str]:
+        return _answer(in_role_thread(declared, deadline, partial(prepare, declared, deadline)), vault)
 
-def _answer_for_late_role(
-    prepare: Callable[[], Question], vault: VaultClient | None
-) -> Answer | Iterator[str]:
-    return _answer(_threads.in_thread(prepare), vault)
+    return answer_once_the_role_is_there() if may_wait(declared) else _answer(prepare(declared, deadline), vault)
 
 
 def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from importlib import import_module
 from typing import Any
 
 from .. import _threads
@@ -35,7 +36,8 @@ def http_client(library: Library, asked: Question, url: str) -> Any:
 
 def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
     """A client of the provider's library that heeds no change of the environment since hexr was imported."""
-    make = library.module.OpenAI if asked.provider.name == "openai" else library.module.Anthropic
+    module: Any = import_module(asked.provider.name)  # a test may have replaced it since it was loaded
+    make = module.OpenAI if asked.provider.name == "openai" else module.Anthropic
     http = http_client(library, asked, asked.base_url)
     # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
     is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]

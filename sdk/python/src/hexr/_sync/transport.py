@@ -7,6 +7,7 @@ import contextlib
 import math
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any, TypeVar
 
 from .. import _api, _fork, _identity, _threads
@@ -21,6 +22,7 @@ from .._net.wire import CALLS, NO_ANSWER, BaseTransport, NotSent, busy, failure
 from .._spiffe import Declared
 from .._svids import Ask
 from ..errors import HexrError, NotFoundError
+from .arrival import in_role_thread
 
 T = TypeVar("T")
 
@@ -112,10 +114,8 @@ class Transport(BaseTransport):
         """The pool of the current SVID. It returns its error, like a try: an earlier one may have been applied."""
         try:
             source = _identity.source()
-            if source.ready(self.declared):
-                svid = source.svid(self.declared, self._ask, tries.deadline)
-            else:
-                svid = _threads.in_thread(source.svid, self.declared, self._ask, tries.deadline)
+            choose = partial(source.svid, self.declared, self._ask, tries.deadline)
+            svid = choose() if source.ready(self.declared) else in_role_thread(self.declared, tries.deadline, choose)
         except HexrError as err:
             return err.with_traceback(None)
         self.svid = svid
