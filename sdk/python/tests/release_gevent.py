@@ -103,16 +103,16 @@ with Rotator(vault).add("K", generators.password(32)):
     vault.get("K")
     inherited = running()
     if (child := os.fork()) == 0:
-        print(len(inherited), len(gevent.joinall(inherited, timeout=60)), vault.get("K"), flush=True)
+        print(len(inherited) >= 2, len(gevent.joinall(inherited, timeout=60)) == len(inherited), vault.get("K"), flush=True)
         os._exit(0)
     os.waitpid(child, 0)
 """
 
 
 def test_background_work_stops_in_a_forked_child(vault: VaultClient) -> None:
-    """Greenlets survive a fork, unlike threads."""
+    """Greenlets survive a fork, unlike threads. The cache and the Rotator have one each, and another may be connecting."""
     done = subprocess.run([sys.executable, "-c", PATCH + FORK], capture_output=True, text=True, timeout=240)
-    assert (done.stdout, done.stderr) == ("2 2 value\n", "")
+    assert (done.stdout, done.stderr) == ("True True value\n", "")
 
 
 THREAD_POOL = """
