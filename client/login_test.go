@@ -41,7 +41,7 @@ func TestBrokerTokenFollowsARenewal(t *testing.T) {
 }
 
 // trustKubernetes lets service accounts log in as agents. It returns their issuer, and the file of the nodes' CA.
-func trustKubernetes(t *testing.T, nodes *testcluster.Cluster) (oidctest.Issuer, string) {
+func trustKubernetes(t testing.TB, nodes *testcluster.Cluster) (oidctest.Issuer, string) {
 	t.Helper()
 	issuer := oidctest.New("https://issuer.invalid", "hexrd://hexr.cloud")
 	issuerErr := unixsocket.Call(t.Context(), nodes.Config("n3").AdminSocket, http.MethodPost, "/oidc",
@@ -55,29 +55,28 @@ func trustKubernetes(t *testing.T, nodes *testcluster.Cluster) (oidctest.Issuer,
 	return issuer, bundle
 }
 
-// TestReplicasLogInAtOnce: 300 replicas of one agent start together, on default settings.
-func TestReplicasLogInAtOnce(t *testing.T) {
-	testcluster.Long(t) // and not parallel, since it takes every core
-	nodes := testcluster.Start(t, 3)
-	issuer, bundle := trustKubernetes(t, nodes)
+// BenchmarkReplicasLogInAtOnce: 300 replicas of one agent start together, on default settings. It fails if one cannot log in.
+func BenchmarkReplicasLogInAtOnce(b *testing.B) {
+	nodes := testcluster.Start(b, 3)
+	issuer, bundle := trustKubernetes(b, nodes)
 	token := issuer.Token(oidctest.ServiceAccount("acme", "bot"))
 	cfg := client.Config{Addrs: nodes.Addresses(), BundleFile: bundle, IDToken: func(context.Context) (string, error) { return token, nil }}
-	began := time.Now()
-	var replicas sync.WaitGroup
-	for range 300 {
-		replicas.Go(func() {
-			c, err := client.Dial(t.Context(), cfg)
-			if err == nil {
-				_, err = c.WhoAmI(t.Context())
-				_ = c.Close()
-			}
-			if err != nil {
-				t.Error(err)
-			}
-		})
+	for b.Loop() {
+		var replicas sync.WaitGroup
+		for range 300 {
+			replicas.Go(func() {
+				c, err := client.Dial(b.Context(), cfg)
+				if err == nil {
+					_, err = c.WhoAmI(b.Context())
+					_ = c.Close()
+				}
+				if err != nil {
+					b.Error(err)
+				}
+			})
+		}
+		replicas.Wait()
 	}
-	replicas.Wait()
-	t.Logf("the logins took %v", time.Since(began))
 }
 
 // TestLoginOutlivesItsNode: the clients know one address, and that member signs their SVIDs and is then removed.

@@ -12,6 +12,9 @@ import (
 const (
 	// An attempt has a head start before the next one begins. It doubles with each attempt that is replaced.
 	firstHeadStart, maxHeadStart = 300 * time.Millisecond, 3 * time.Second
+	// A node that has accepted the connection is more often busy than hung, and a fleet's second attempts would make all nodes
+	// busier. So its head start is this many times longer.
+	busyFactor = 5
 	// attemptLimit is how long an attempt may take. Its lookup does not count.
 	attemptLimit = 20 * time.Second
 )
@@ -52,6 +55,7 @@ type lookup struct {
 
 type attempt struct {
 	target
+	began  time.Time
 	cancel context.CancelFunc
 	conn   net.Conn
 	err    error
@@ -89,7 +93,7 @@ func (r *race) run(ctx context.Context, first *node) *attempt {
 		}
 		select {
 		case <-r.nextTurn:
-			r.nextTurn = nil
+			r.endTurn()
 		case first := <-nextRound:
 			r.beginRound(first)
 		case l := <-r.found:
@@ -106,6 +110,19 @@ func (r *race) run(ctx context.Context, first *node) *attempt {
 		}
 	}
 	return nil
+}
+
+// endTurn makes the next turn due, unless a busy node is still within its longer head start.
+func (r *race) endTurn() {
+	r.nextTurn = nil
+	if len(r.attempts) == 0 {
+		return
+	}
+	newest := r.attempts[len(r.attempts)-1]
+	left := min(busyFactor*r.headStart, maxHeadStart) - time.Since(newest.began)
+	if left > 0 && newest.node.records.hasAccepted(newest.record) {
+		r.nextTurn = time.After(left)
+	}
 }
 
 // beginRound leaves out the nodes that are connected, since the client has left those for a reason.
@@ -148,7 +165,7 @@ func (r *race) beginAttempt(ctx context.Context) {
 		r.headStart = min(2*r.headStart, maxHeadStart)
 	}
 	limited, cancel := context.WithTimeout(ctx, attemptLimit)
-	a := &attempt{target: r.targets[0], cancel: cancel}
+	a := &attempt{target: r.targets[0], began: time.Now(), cancel: cancel}
 	if len(r.attempts) == 0 || r.attempts[0].target != a.target { // the older attempt may have got further
 		a.node.records.note(a.record, errTimedOut) // until something accepts the connection
 	}

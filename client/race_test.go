@@ -64,14 +64,14 @@ func TestFirstCallConnects(t *testing.T) {
 		lookup, within time.Duration
 	}{
 		"stopped nodes":                 {"a,b,c", []host{stopped, stopped, healthy}, 0, 0},
-		"a hung node":                   {"a,b", []host{hung, healthy}, 0, 300 * ms},
-		"a hung and a gone node":        {"a-b-c", []host{hung, gone, healthy}, 0, 600 * ms},
+		"a hung node":                   {"a,b", []host{hung, healthy}, 0, 1500 * ms},
+		"a hung and a gone node":        {"a-b-c", []host{hung, gone, healthy}, 0, 1800 * ms},
 		"records of deleted pods":       {"a-b-c-d-e-f-g-h", append(slices.Repeat([]host{gone}, 7), healthy), 0, 10800 * ms},
 		"a slow lookup":                 {"a", []host{healthy}, 5000 * ms, 5000 * ms},
-		"a slow lookup and a hung node": {"a-b", []host{hung, healthy}, 5000 * ms, 5300 * ms},
-		"slow lookups and a hung node":  {"a,b,c", []host{hung, healthy, healthy}, 5000 * ms, 5300 * ms},
+		"a slow lookup and a hung node": {"a-b", []host{hung, healthy}, 5000 * ms, 6500 * ms},
+		"slow lookups and a hung node":  {"a,b,c", []host{hung, healthy, healthy}, 5000 * ms, 6500 * ms},
 		"a lookup without an end":       {"unanswered,a", []host{healthy}, 0, 300 * ms},
-		"a hung node and a distant one": {"a,b", []host{hung, {delay: 500 * ms}}, 0, 2300 * ms},
+		"a hung node and a distant one": {"a,b", []host{hung, {delay: 500 * ms}}, 0, 3500 * ms},
 	} {
 		for kind, call := range kindsOfCall {
 			t.Run(name+"/"+kind, func(t *testing.T) {
@@ -105,7 +105,7 @@ func TestConnectionServesALaterCall(t *testing.T) {
 	n := &network{hosts: []host{hung, healthy}, lookup: time.Second}
 	n.run(t, "a-b", func(t *testing.T, bot *client.Client) {
 		for err := errEnough; err != nil; {
-			if n.now() > 2*time.Second {
+			if n.now() > 3*time.Second {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

@@ -52,6 +52,13 @@ func (r *records) note(record string, state error) {
 	}
 }
 
+// hasAccepted reports whether the record's latest attempt has got as far as the TLS handshake.
+func (r *records) hasAccepted(record string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.states[record] == nil || errors.Is(r.states[record], errMayListen)
+}
+
 // fellSilentAfter reports whether attempts began to go unanswered after t, and for longer than a connection needs.
 func (r *records) fellSilentAfter(t time.Time) bool {
 	r.mu.Lock()
