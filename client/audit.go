@@ -60,7 +60,7 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
 	r := c.newRoute()
 	for tries, begun := 0, false; ; tries++ {
-		err := tail(ctx, r, req, func(resp *hexrv1.TailResponse) error {
+		err := tail(ctx, r.node, req, func(resp *hexrv1.TailResponse) error {
 			tries, begun = 0, true
 			r.resumed()
 			if len(resp.GetRows()) > 0 {

@@ -7,7 +7,6 @@ import (
 
 const (
 	firstPause    = 20 * time.Millisecond
-	maxRoundPause = 200 * time.Millisecond // between rounds of connection attempts
 	maxPause      = 500 * time.Millisecond // between the tries of a call
 	maxWatchPause = 2 * time.Second        // before a watch is opened again
 )
@@ -17,18 +16,4 @@ const (
 func backoffAfter(pauses int, longest time.Duration) time.Duration {
 	d := min(firstPause<<min(pauses, 16), longest)
 	return d/2 + rand.N(d)
-}
-
-// rounds separates the rounds of connection attempts, however many calls ask for one. The zero value allows a round at once.
-type rounds struct {
-	count int // since the last connection
-	next  time.Time
-}
-
-// begin counts a round, and returns how long it must wait.
-func (r *rounds) begin() time.Duration {
-	pause := max(0, time.Until(r.next))
-	r.next = time.Now().Add(pause + backoffAfter(r.count, maxRoundPause))
-	r.count++
-	return pause
 }

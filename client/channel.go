@@ -2,17 +2,16 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net"
-	"net/url"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -23,54 +22,80 @@ const (
 	connWindow   = 1 << 20
 )
 
-// newChannel speaks gRPC over a link. gRPC gets no other connection, so its own dialing and backoff play no part.
-func newChannel(l *link) (*grpc.ClientConn, error) {
-	var taken atomic.Bool
-	return grpc.NewClient("passthrough:///"+url.PathEscape(l.node.addr),
-		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
-			if taken.Swap(true) {
-				l.retire()
-				return nil, net.ErrClosed
-			}
-			return l, nil
+// channel is a node's gRPC connection.
+type channel struct {
+	*grpc.ClientConn
+	conn   atomic.Pointer[probedConn]  // the newest
+	failed atomic.Pointer[unreachable] // why the last dial failed, since gRPC's own error doesn't say; nil if it worked
+	users  int                         // calls and streams; the node's mu guards it
+}
+
+// newChannel connects with the first call.
+func (n *node) newChannel() (_ *channel, err error) {
+	ch := &channel{}
+	ch.ClientConn, err = grpc.NewClient("passthrough:///"+n.addr,
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return n.dialChannel(ctx, ch) }),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), // the dialer does TLS
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: firstDialPause, Multiplier: 1.6, MaxDelay: maxDialPause},
+			MinConnectTimeout: 2 * patientDial, // the dialer has its own limit
 		}),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), // the link has TLS
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 20 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithStaticStreamWindowSize(streamWindow), grpc.WithStaticConnWindowSize(connWindow),
 	)
-}
-
-// Invoke makes a gRPC call. gRPC's own pings are at least ten seconds apart, so if the call takes long, it probes the connection.
-func (l *link) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
-	l.hold()
-	defer l.release()
-	defer time.AfterFunc(probeAfter, l.checkGRPC).Stop()
-	var to peer.Peer
-	err := l.channel.Invoke(ctx, method, req, reply, append(opts, grpc.Peer(&to))...)
-	if err != nil && to.Addr == nil {
-		return l.neverSent(err)
-	}
-	return err
-}
-
-// NewStream begins a gRPC call that streams.
-func (l *link) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	l.hold()
-	release := sync.OnceFunc(l.release)
-	stream, err := l.channel.NewStream(ctx, desc, method, append(opts, grpc.OnFinish(func(error) { release() }))...)
 	if err != nil {
-		defer release()
-		return nil, l.neverSent(err)
+		return nil, fmt.Errorf("address %q: %w", n.addr, err)
 	}
-	return stream, nil
+	return ch, nil
 }
 
-// neverSent is the error of a call that gRPC did not send. That is unreachable if the link is to blame.
-func (l *link) neverSent(err error) error {
-	if status.Code(err) == codes.Unavailable || l.ctx.Err() != nil {
-		return asUnreachable(err)
+func (n *node) dialChannel(ctx context.Context, ch *channel) (net.Conn, error) {
+	conn, err := n.dialGRPC(ctx)
+	n.dialed(err)
+	if err != nil {
+		ch.failed.Store(new(asUnreachable(err)))
+		n.release(ch, 0) // its calls may have given up
+		return nil, err
 	}
-	return err
+	probed := &probedConn{Conn: conn}
+	ch.conn.Store(probed)
+	ch.failed.Store(nil)
+	return probed, nil
+}
+
+// acquire returns the channel for one call or stream, which must release it.
+func (n *node) acquire() (_ *channel, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ctx.Err() != nil {
+		return nil, status.Error(codes.Canceled, "the connection is closed")
+	}
+	if n.channel == nil {
+		if n.channel, err = n.newChannel(); err != nil {
+			return nil, err
+		}
+	}
+	n.channel.users++
+	return n.channel, nil
+}
+
+// release closes a channel that cannot connect once it has no users. gRPC would redial it forever, and a fleet's dials must come
+// only from calls, which are paced.
+func (n *node) release(ch *channel, users int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	ch.users -= users
+	if ch == n.channel && ch.failed.Load() != nil {
+		n.closeIdleChannel()
+	}
+}
+
+// closeIdleChannel requires n.mu.
+func (n *node) closeIdleChannel() {
+	if ch := n.channel; ch != nil && ch.users == 0 {
+		n.channel = nil
+		n.running.Go(func() { _ = ch.Close() })
+	}
 }

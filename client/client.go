@@ -21,16 +21,16 @@ import (
 
 // Client talks to a cluster. It is safe for concurrent use.
 type Client struct {
-	cfg        Config
-	source     source
-	tls        *tls.Config
-	members    *members
-	connectors [protocols]connector
-	ctx        context.Context // ends with the client
-	cancel     context.CancelFunc
-	running    sync.WaitGroup
-	closed     atomic.Bool
-	level      atomic.Pointer[confirmedLevel]
+	cfg     Config
+	source  source
+	tls     *tls.Config
+	members *members
+	pacer   pacer
+	ctx     context.Context // ends with the client
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	closed  atomic.Bool
+	level   atomic.Pointer[confirmedLevel]
 }
 
 var errClosed = fmt.Errorf("%w: the client is closed", ErrInvalid)
@@ -58,7 +58,12 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	var given []*node
 	for _, addr := range shuffled(cfg.addrs()) {
-		given = append(given, c.newNode(addr))
+		n, err := c.openNode(addr)
+		if err != nil {
+			c.cancel()
+			return nil, errors.Join(err, src.Close())
+		}
+		given = append(given, n)
 	}
 	c.members = newMembers(given)
 	if l, ok := src.(*login); ok {
@@ -67,7 +72,7 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 		c.running.Go(func() { l.keepFresh(c.ctx) })
 	}
 	if !cfg.OnlyAddrs {
-		c.members.learn(shuffled(cfg.MemberAddrs), c.newNode)
+		_ = c.members.learn(shuffled(cfg.MemberAddrs), c.openNode) // it skips invalid addresses
 	}
 	c.members.startAt(cfg.firstAddr)
 	if !cfg.OnlyAddrs && !c.isAnonymous() {
@@ -76,40 +81,17 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 	return c, nil
 }
 
-func (c *Client) newNode(addr string) *node { return newNode(c.ctx, addr, c.untilRenewal(c.dial)) }
-
-// separate returns a client with the same identity, and its own connections to the addresses of these nodes. The caller must
-// disconnect it.
-func (c *Client) separate(like ...*node) *Client {
-	s := &Client{cfg: c.cfg, source: c.source, tls: c.tls}
-	s.ctx, s.cancel = context.WithCancel(c.ctx)
-	var nodes []*node
-	for _, n := range like {
-		nodes = append(nodes, newNode(s.ctx, n.addr, s.dial))
-	}
-	s.members = newMembers(nodes)
-	for i, n := range like {
-		nodes[i].proven.Store(n.proven.Load())
-	}
-	return s
+// openNode connects with the first call.
+func (c *Client) openNode(addr string) (*node, error) {
+	return newNode(c.ctx, addr, c.untilRenewal(c.dialer(addr, alpnGRPC, &c.pacer)), c.untilRenewal(c.dialer(addr, alpnSession, &c.pacer)))
 }
 
 // Close ends all connections, and the calls and streams on them.
 func (c *Client) Close() error {
-	c.disconnect()
-	return c.source.Close()
-}
-
-func (c *Client) disconnect() {
 	c.closed.Store(true)
 	c.cancel()
 	c.running.Wait()
-	for p := range protocols {
-		c.connectors[p].wait()
-	}
-	for _, n := range c.members.all() {
-		n.close()
-	}
+	return errors.Join(c.members.close(), c.source.Close())
 }
 
 func (c *Client) vault() hexrv1.VaultClient     { return hexrv1.NewVaultClient(anyNode{c}) }
@@ -161,7 +143,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		end = last
 	}
 	for retries, pauses := 0, 0; ; {
-		resp, err := tryOnce(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), r, do)
+		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), r.node, do)
 		if reasonOf(err) == reasonLoginEnded {
 			r.begin = end // the node has a leader, so the call gets all its time: others may not know the new login at once
 			err = c.logInAgain(ctx, time.Until(end), err)
@@ -196,10 +178,10 @@ func (c *Client) mayResume(err error, begun bool) bool {
 	return !c.closed.Load() && (retriable(err) || begun && isThrottled(err))
 }
 
-// tryOnce makes one try and cancels it after timeout. It sets no deadline, because gRPC would send
+// attempt makes one try and cancels it after timeout. It sets no deadline, because gRPC would send
 // that along, and the node would keep two timers for it.
-func tryOnce[R any](
-	ctx context.Context, timeout time.Duration, to *route, do func(context.Context, grpc.ClientConnInterface) (R, error),
+func attempt[R any](
+	ctx context.Context, timeout time.Duration, to *node, do func(context.Context, grpc.ClientConnInterface) (R, error),
 ) (R, error) {
 	try, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -75,7 +75,7 @@ func TestStuckNodes(t *testing.T) {
 			for range nodes {
 				all = append(all, stuckNode(t, begun))
 			}
-			c := &Client{ctx: t.Context(), cfg: Config{Timeout: 3 * time.Second, AttemptTimeout: 300 * time.Millisecond}.withDefaults(), members: newMembers(all)}
+			c := &Client{cfg: Config{Timeout: 3 * time.Second, AttemptTimeout: 300 * time.Millisecond}.withDefaults(), members: newMembers(all)}
 			begin := time.Now()
 			err := call(t.Context(), c)
 			if !errors.Is(err, context.DeadlineExceeded) {
@@ -102,7 +102,7 @@ func TestStuckNodes(t *testing.T) {
 func TestCallersDeadline(t *testing.T) {
 	for _, call := range stuckCalls {
 		begun := make(chan context.Context, 100)
-		c := &Client{ctx: t.Context(), cfg: Config{}.withDefaults(), members: newMembers([]*node{stuckNode(t, begun)})}
+		c := &Client{cfg: Config{}.withDefaults(), members: newMembers([]*node{stuckNode(t, begun)})}
 		for takes := 200 * time.Millisecond; len(begun) == 0; takes *= 2 { // until it gets to the node in time
 			ctx, cancel := context.WithTimeout(t.Context(), takes)
 			err := call(ctx, c)

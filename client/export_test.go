@@ -23,13 +23,7 @@ func AskMembers(ctx context.Context, c *Client) { _ = c.refreshMembers(ctx) }
 
 // WithResolver has the client look host names up there.
 func WithResolver(c Config, r *net.Resolver) Config {
-	c.lookupHost = r.LookupIPAddr
-	return c
-}
-
-// WithNetwork replaces the client's lookups and TCP connections.
-func WithNetwork(c Config, lookUp func(context.Context, string) ([]net.IPAddr, error), dial func(context.Context, string, string) (net.Conn, error)) Config {
-	c.lookupHost, c.dialContext = lookUp, dial
+	c.resolver = r
 	return c
 }
 
@@ -41,7 +35,12 @@ func Leave(c *Client) { c.members.leave(c.members.node()) }
 
 // LoseSession breaks the current session, as a node would.
 func LoseSession(c *Client) {
-	if l := c.members.node().link(protoSession); l != nil {
-		_ = l.Close()
+	n := c.members.node()
+	n.mu.Lock()
+	s, end := n.session, n.endSession
+	n.mu.Unlock()
+	if s != nil {
+		end()
+		<-s.ended
 	}
 }

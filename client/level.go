@@ -55,16 +55,16 @@ func (c *Client) requireLevel(ctx context.Context, level uint32) error {
 func callUpgraded[R any](ctx context.Context, c *Client, do func(context.Context, hexrv1.ClusterClient) (R, error)) (resp R, err error) {
 	var old []string // addresses
 	for range c.members.count() {
-		var asked *route
+		var asked *node
 		resp, err = call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (R, error) {
-			asked = n.(*route)
+			asked = n.(*node)
 			return do(ctx, hexrv1.NewClusterClient(n))
 		})
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != codes.Unimplemented {
 			return resp, err
 		}
-		old = append(old, asked.node.addr)
-		c.members.skip(asked.node)
+		old = append(old, asked.addr)
+		c.members.skip(asked)
 	}
 	slices.Sort(old)
 	return resp, &Error{Code: codes.FailedPrecondition, Reason: reasonUpgradeNeeded, Message: fmt.Sprintf(

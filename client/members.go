@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -102,52 +103,6 @@ func (m *members) startAt(addr string) {
 	m.use(slices.IndexFunc(m.order, func(n *node) bool { return n.addr == addr }))
 }
 
-// all returns the current node, and then the others.
-func (m *members) all() []*node {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.Clone(m.order)
-}
-
-// round returns the addresses for one round of connection attempts: first, the proven ones, and as in leave one of the others.
-func (m *members) round(first *node) []*node {
-	round, unproven := []*node{first}, []*node(nil)
-	for _, n := range m.all() {
-		switch {
-		case n == first:
-		case n.proven.Load():
-			round = append(round, n)
-		default:
-			unproven = append(unproven, n)
-		}
-	}
-	if first.proven.Load() && len(unproven) > 0 {
-		round = append(round, unproven[rand.N(len(unproven))])
-	}
-	return round
-}
-
-// other returns a proven address other than n. If there is none it returns n, which may lead to several nodes.
-func (m *members) other(n *node) *node {
-	for _, other := range m.all() {
-		if other != n && other.proven.Load() {
-			return other
-		}
-	}
-	return n
-}
-
-// prefer sends calls to the winner of a race that began at first.
-func (m *members) prefer(winner, first *node) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if winner != first && m.order[0] == first {
-		m.order = append(m.order[1:], first)
-		m.askSoon()
-	}
-	m.use(slices.Index(m.order, winner))
-}
-
 // served records that the cluster works, so the next failure starts a new round. It closes the idle connections to the
 // nodes that the client has left. Doing so earlier would cost a handshake for each try during an election.
 func (m *members) served() {
@@ -200,11 +155,12 @@ func (m *members) count() int {
 
 // learn replaces the learned nodes with those at addrs, and closes the ones that are no longer members. Their unanswered calls
 // are retried at another node, as when a node dies.
-func (m *members) learn(addrs []string, open func(addr string) *node) {
+func (m *members) learn(addrs []string, open func(addr string) (*node, error)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.learned
 	m.learned = nil
+	var errs []error
 	for _, addr := range addrs[:min(len(addrs), maxMembers)] {
 		isHere := func(n *node) bool { return n.addr == addr }
 		if slices.ContainsFunc(m.given, isHere) || slices.ContainsFunc(m.learned, isHere) {
@@ -214,16 +170,31 @@ func (m *members) learn(addrs []string, open func(addr string) *node) {
 			m.learned = append(m.learned, before[i])
 			continue
 		}
-		n := open(addr)
+		n, err := open(addr)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
 		m.learned, m.order = append(m.learned, n), append(m.order, n)
 	}
 	m.order = slices.DeleteFunc(m.order, func(n *node) bool { return !slices.Contains(m.given, n) && !slices.Contains(m.learned, n) })
 	m.use(0)
 	for _, n := range before {
 		if !slices.Contains(m.learned, n) {
-			n.close()
+			errs = append(errs, n.Close())
 		}
 	}
+	return errors.Join(errs...)
+}
+
+func (m *members) close() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var errs []error
+	for _, n := range slices.Concat(m.given, m.learned) {
+		errs = append(errs, n.Close())
+	}
+	return errors.Join(errs...)
 }
 
 // MemberAddrs returns the addresses that the members advertise, for Config.MemberAddrs of a later client. It makes no call.
@@ -250,7 +221,9 @@ func (c *Client) followMembers(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		_ = c.refreshMembers(ctx)
+		if !c.pacer.overloaded() { // the list can wait, and asking may cost a handshake
+			_ = c.refreshMembers(ctx)
+		}
 		select {
 		case <-c.members.ask: // for nodes that failed while it asked
 		default:
@@ -267,10 +240,10 @@ func (c *Client) refreshMembers(ctx context.Context) error {
 	if len(addrs) > 0 {
 		c.members.named.Store(new(addrs))
 	} else if err == nil && len(c.members.given) == 1 && c.members.named.Load() == nil {
-		addrs, _ = c.lookUp(ctx, c.members.given[0].addr) // calls report a name that doesn't resolve
+		addrs, _ = lookUp(ctx, c.cfg.resolver, c.members.given[0].addr) // calls report a name that doesn't resolve
 	}
 	if len(addrs) > 0 {
-		c.members.learn(shuffled(addrs), c.newNode)
+		_ = c.members.learn(shuffled(addrs), c.openNode) // an address that is none is left out
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func TestOneNodeOfThreeAnswers(t *testing.T) {
 					sleep.For(ctx, 2*time.Second)
 					return nil, &Error{Code: codes.Unavailable, Reason: "NO_LEADER"}
 				}
-				sleep.For(ctx, connectWait)
+				sleep.For(ctx, dialTimeout)
 				return nil, unreachable{"silent"}
 			})
 			if reasonOf(err) != "NO_LEADER" {
@@ -123,11 +123,13 @@ func TestWatchAsksMostNodes(t *testing.T) {
 	var dialled [5]atomic.Bool
 	var nodes []*node
 	for i := range dialled {
-		refuse := func(context.Context, target) (net.Conn, error) {
-			dialled[i].Store(true)
-			return nil, errors.New("refused")
+		refuse := func(context.Context) (net.Conn, error) { dialled[i].Store(true); return nil, errors.New("refused") }
+		n, err := newNode(context.WithoutCancel(t.Context()), "gone", refuse, refuse)
+		if err != nil {
+			t.Fatal(err)
 		}
-		nodes = append(nodes, newNode(t.Context(), "127.0.0.1:1", refuse))
+		defer func() { _ = n.Close() }()
+		nodes = append(nodes, n)
 	}
 	c := &Client{ctx: t.Context(), cfg: Config{}.withDefaults(), members: newMembers(nodes)}
 	c.cfg.quorumWait = 0
@@ -190,8 +192,12 @@ func TestTriesEndInTime(t *testing.T) {
 // TestUnreachableAppliesNothing: a node that was not reached applied nothing; of one that
 // says that it is unavailable nobody knows.
 func TestUnreachableAppliesNothing(t *testing.T) {
-	refuse := func(context.Context, target) (net.Conn, error) { return nil, errors.New("refused") }
-	n := routeTo(t, newNode(t.Context(), "127.0.0.1:1", refuse))
+	refuse := func(context.Context) (net.Conn, error) { return nil, errors.New("refused") }
+	n, err := newNode(context.WithoutCancel(t.Context()), "gone", refuse, refuse)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = n.Close() }()
 	_, err1 := hexrv1.NewVaultClient(n).Put(t.Context(), &hexrv1.PutRequest{})
 	_, err2 := hexrv1.NewVaultClient(n).Delete(t.Context(), &hexrv1.DeleteRequest{})
 	for _, err := range []error{err1, err2, &Error{Code: codes.Unavailable, Reason: "NO_LEADER"}} {
@@ -199,7 +205,7 @@ func TestUnreachableAppliesNothing(t *testing.T) {
 			t.Errorf("it may have been applied: %v", err)
 		}
 	}
-	_, err3 := hexrv1.NewVaultClient(routeTo(t, serveNode(t, hanging{}, func(*frames.Conn) {}))).Delete(t.Context(), &hexrv1.DeleteRequest{})
+	_, err3 := hexrv1.NewVaultClient(serveNode(t, hanging{}, func(*frames.Conn) {})).Delete(t.Context(), &hexrv1.DeleteRequest{})
 	for _, err := range []error{err3, errors.New("anything else")} {
 		if !mayBeApplied(err) {
 			t.Errorf("it was certainly not applied: %v", err)

@@ -1,115 +1,272 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"net"
+	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// frequentCalls are less than this apart.
-const frequentCalls = 20 * time.Millisecond
+const (
+	maxMessage = 16 << 20
 
-// node is one address, and the client's connections to it: a session for small, frequent calls, and gRPC for all others.
+	// maxSessionRequest bounds a request in the session, which has no flow control of its own.
+	// Larger ones go over gRPC.
+	maxSessionRequest = 16 << 10
+	// frequentCalls are less than this apart.
+	frequentCalls = 20 * time.Millisecond
+	// After a dial failed, calls fail at once until firstDialPause after its start. Each further failure doubles
+	// that, up to maxDialPause.
+	firstDialPause = 50 * time.Millisecond
+	maxDialPause   = time.Second
+)
+
+// sessionMethods are called in the session: what agents and brokers call often.
+var sessionMethods = map[string]bool{
+	hexrv1.Vault_Get_FullMethodName: true, hexrv1.Vault_Put_FullMethodName: true, hexrv1.Vault_Describe_FullMethodName: true,
+	hexrv1.Vault_Use_FullMethodName: true,
+}
+
+// errUseGRPC says that the session doesn't take a call. Nothing of it was sent.
+var errUseGRPC = errors.New("this call goes over gRPC")
+
+// node is the client's connections to one node: a session for small, frequent calls, and gRPC
+// for all others. Both connect at the first call, and connect again after they broke.
 type node struct {
-	addr    string
-	dial    dialer
-	records records
-	ctx     context.Context // ends the links
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	proven  atomic.Bool // the address was given, or has led to a node
-	hungUp  atomic.Bool // the node has closed an idle session
+	addr     string
+	dial     dialer // of sessions
+	dialGRPC dialer
+	ctx      context.Context // ends the session
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	proven   atomic.Bool // the address was given, or has led to a node
+	listens  atomic.Bool // the last dial met a node, or what may be a load balancer
+	hungUp   atomic.Bool // the node has closed an idle session
 
-	mu         sync.Mutex
-	links      [protocols]*link // that new calls use
-	lastShared time.Time        // see channelSuffices
+	mu           sync.Mutex
+	channel      *channel
+	session      *session
+	endSession   context.CancelFunc
+	sessionUsers int
+	lastShared   time.Time // see channelSuffices
+	retryDial    time.Time // the session's dial failed, and its calls fail until then; or zero
+	dialFailures int       // in a row
 }
 
-func newNode(ctx context.Context, addr string, dial dialer) *node {
-	n := &node{addr: addr, dial: dial}
-	n.ctx, n.cancel = context.WithCancel(ctx)
-	return n
-}
-
-// close ends the connections and the calls on them.
-func (n *node) close() {
-	n.mu.Lock() // no link begins after this
-	n.cancel()
-	n.mu.Unlock()
-	n.running.Wait()
-}
-
-// isDown reports whether nothing listens at the address. An unproven one may just be firewalled.
-func (n *node) isDown() bool { return n.proven.Load() && !n.records.mayListen() }
-
-// unreachable is the error for an address that gave no connection. Without a cause, it says how far the attempts have got.
-func (n *node) unreachable(cause error) error {
-	return unreachable{n.addr + ": " + asUnreachable(cmp.Or(cause, n.records.why())).why}
-}
-
-// link returns nil if there is no connection of that protocol.
-func (n *node) link(p protocol) *link {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.links[p]
-}
-
-// responsiveLink is link, but returns nil for a connection whose probe is late.
-func (n *node) responsiveLink(p protocol) *link {
-	if l := n.link(p); l != nil && l.late.Load() == nil {
-		return l
+func newNode(ctx context.Context, addr string, dialGRPC, dialSession dialer) (_ *node, err error) {
+	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC}
+	if n.channel, err = n.newChannel(); err != nil {
+		return nil, err
 	}
-	return nil
+	n.ctx, n.cancel = context.WithCancel(ctx)
+	return n, nil
 }
 
-// adopt takes ownership of a new connection, and sends calls over it. It returns nil if the node is closed.
-// The link calls replace if it falls silent.
-func (n *node) adopt(conn net.Conn, p protocol, replace func(*link)) *link {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	l := &link{Conn: conn, node: n, protocol: p, replace: replace}
-	if n.ctx.Err() != nil || l.open() != nil {
-		_ = conn.Close()
+// dialed records what the result of a dial says about the address.
+func (n *node) dialed(err error) {
+	n.listens.Store(err == nil || errors.Is(err, errNoHandshake))
+	if err == nil {
+		n.proven.Store(true)
+	}
+}
+
+// Close ends the connections and the calls on them.
+func (n *node) Close() error {
+	defer n.running.Wait()
+	n.mu.Lock() // no session or channel begins after this
+	n.cancel()
+	ch := n.channel
+	n.channel = nil
+	n.mu.Unlock()
+	if ch == nil {
 		return nil
 	}
-	l.ctx, l.end = context.WithCancel(n.ctx)
-	n.running.Go(l.run)
-	n.proven.Store(true)
-	n.setLink(p, l)
-	return l
-}
-
-// setLink requires n.mu. The link before closes with its last call.
-func (n *node) setLink(p protocol, l *link) {
-	if old := n.links[p]; old != nil && old.users == 0 {
-		old.end()
-	}
-	n.links[p] = l
+	return ch.Close()
 }
 
 // closeIdle closes the connections that carry no call or stream. It does not wait for that.
 func (n *node) closeIdle() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, l := range n.links {
-		if l != nil && l.users == 0 {
-			n.setLink(l.protocol, nil)
-		}
+	n.closeIdleChannel()
+	if n.session != nil && n.sessionUsers == 0 {
+		n.endSession()
+		n.session = nil
 	}
 }
 
-// channelSuffices reports whether a call had better share a watch's connection than open a session, which pays for its handshake
-// only with frequent calls. That halves the handshakes of a fleet that moves to another node.
-func (n *node) channelSuffices() bool {
+// Invoke makes a unary call: gRPC's generated clients call it.
+func (n *node) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
+	ctx = withTrace(ctx)
+	err := errUseGRPC
+	if sessionMethods[method] || method == hexrv1.Vault_WhoAmI_FullMethodName && n.hasSession() { // this package calls them, without options
+		err = n.callInSession(ctx, method, req.(proto.Message), reply.(proto.Message))
+	}
+	if errors.Is(err, errUseGRPC) {
+		return n.callOverGRPC(ctx, method, req, reply, opts...)
+	}
+	return err
+}
+
+// NewStream begins a call that streams: gRPC's generated clients call it.
+func (n *node) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	ch, err := n.acquire()
+	if err != nil {
+		return nil, err
+	}
+	release := sync.OnceFunc(func() { n.release(ch, 1) })
+	stream, err := ch.NewStream(ctx, desc, method, append(opts, grpc.OnFinish(func(error) { release() }))...)
+	if err != nil {
+		release()
+	}
+	if why := ch.failed.Load(); status.Code(err) == codes.Unavailable && why != nil {
+		return nil, *why
+	}
+	return stream, err
+}
+
+// hasSession reports whether a session exists already, so that a call can use it without opening another connection.
+func (n *node) hasSession() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	inUse := n.links[protoGRPC] != nil && n.links[protoGRPC].users > 0
-	if n.links[protoSession] != nil || !inUse || time.Since(n.lastShared) < frequentCalls {
+	return n.session != nil
+}
+
+func (n *node) callInSession(ctx context.Context, method string, req, reply proto.Message) error {
+	call := &hexrv1.Call{Method: method}
+	var ok bool
+	if call.Traceparent, ok = onlyTraceparent(ctx); !ok || proto.Size(req) > maxSessionRequest {
+		return errUseGRPC
+	}
+	var err error
+	if call.Request, err = proto.Marshal(req); err != nil {
+		return status.Error(codes.Internal, "the request cannot be encoded")
+	}
+	s := n.openSession()
+	if s == nil {
+		return errUseGRPC
+	}
+	a, err := s.call(ctx, call)
+	n.releaseSession()
+	if err != nil {
+		return err
+	}
+	if e := a.GetError(); e != nil {
+		return fromMessage(e)
+	}
+	if err := proto.Unmarshal(a.GetResponse(), reply); err != nil {
+		return status.Error(codes.Internal, "the response cannot be decoded")
+	}
+	return nil
+}
+
+// withTrace names the caller's span to the node, if ctx has one: the node's span and audit row belong to its trace.
+func withTrace(ctx context.Context) context.Context {
+	span := trace.SpanContextFromContext(ctx)
+	if md, _ := metadata.FromOutgoingContext(ctx); !span.IsValid() || len(md.Get("traceparent")) > 0 {
+		return ctx
+	}
+	parent := fmt.Sprintf("00-%s-%s-%s", span.TraceID(), span.SpanID(), span.TraceFlags())
+	return metadata.AppendToOutgoingContext(ctx, "traceparent", parent)
+}
+
+// onlyTraceparent reads the one piece of metadata that a session sends along. It returns false if
+// the call has others.
+func onlyTraceparent(ctx context.Context) (string, bool) {
+	md, ok := metadata.FromOutgoingContext(ctx)
+	if !ok {
+		return "", true
+	}
+	v := md.Get("traceparent")
+	if len(v) == 1 {
+		return v[0], len(md) == 1
+	}
+	return "", len(md) == 0
+}
+
+// openSession returns the open session, or begins one, for a call that must release it. It returns nil if the client is closed,
+// or needs no session.
+func (n *node) openSession() *session {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ctx.Err() != nil || n.channelSuffices() {
+		return nil
+	}
+	n.sessionUsers++
+	if dialIsDue := !n.retryDial.IsZero() && !time.Now().Before(n.retryDial); n.session == nil || dialIsDue {
+		s := newSession()
+		ctx, cancel := context.WithCancel(n.ctx)
+		n.session, n.endSession, n.retryDial = s, cancel, time.Time{}
+		n.running.Go(func() {
+			defer cancel()
+			n.runSession(ctx, s)
+		})
+	}
+	return n.session
+}
+
+// channelSuffices reports whether a call had better share a watch's connection than open a session, which pays for its handshake
+// only with frequent calls. That halves the handshakes of a fleet that moves to another node. It requires n.mu.
+func (n *node) channelSuffices() bool {
+	if n.session != nil && n.retryDial.IsZero() {
+		return false
+	}
+	inUse := n.channel != nil && n.channel.users > 0 && n.channel.GetState() == connectivity.Ready
+	if !inUse || time.Since(n.lastShared) < frequentCalls {
 		return false
 	}
 	n.lastShared = time.Now()
 	return true
+}
+
+func (n *node) releaseSession() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sessionUsers--
+}
+
+// runSession connects a session and reads its answers until it breaks.
+func (n *node) runSession(ctx context.Context, s *session) {
+	began := time.Now()
+	conn, err := n.dial(ctx)
+	n.dialed(err)
+	if err != nil {
+		n.dialFailed(s, began, err)
+		return
+	}
+	n.mu.Lock()
+	n.dialFailures = 0
+	n.mu.Unlock()
+	err = s.run(ctx, conn)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.session == s {
+		n.session = nil
+		n.hungUp.Store(n.sessionUsers == 0)
+	}
+	s.fail(err)
+}
+
+// dialFailed keeps the failed session for a while, so that calls fail at once and the node isn't
+// dialled for each of them.
+func (n *node) dialFailed(s *session, began time.Time, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.session == s {
+		n.retryDial = began.Add(min(firstDialPause<<n.dialFailures, maxDialPause))
+		n.dialFailures = min(n.dialFailures+1, 10)
+	}
+	s.fail(asUnreachable(err))
 }

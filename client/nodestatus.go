@@ -3,6 +3,9 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"net"
+	"sync/atomic"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -16,15 +19,22 @@ type NodeStatus struct {
 
 // NodeStatus asks the node at addr and no other, over a connection of its own. It does not try again.
 func (c *Client) NodeStatus(ctx context.Context, addr string) (NodeStatus, error) {
-	own := c.separate(&node{addr: addr})
-	defer own.disconnect()
-	l, err := own.connect(ctx, own.members.node(), protoGRPC, c.cfg.Timeout)
+	var unpaced pacer // other nodes that hang must not make this one look down
+	dial := c.dialer(addr, alpnGRPC, &unpaced)
+	var ends atomic.Pointer[time.Time]
+	n, err := newNode(c.ctx, addr, func(ctx context.Context) (net.Conn, error) {
+		conn, err := dial(ctx)
+		if secured, ok := conn.(*tls.Conn); ok {
+			ends.Store(&secured.ConnectionState().PeerCertificates[0].NotAfter)
+		}
+		return conn, err
+	}, c.dialer(addr, alpnSession, &unpaced))
 	if err != nil {
-		return NodeStatus{}, fromStatus(err)
+		return NodeStatus{}, err
 	}
-	status, err := hexrv1.NewClusterClient(l).Status(withTrace(ctx), &hexrv1.StatusRequest{})
-	if err != nil {
-		return NodeStatus{}, fromStatus(err)
+	status, err := hexrv1.NewClusterClient(n).Status(ctx, &hexrv1.StatusRequest{})
+	if err := errors.Join(fromStatus(err), n.Close()); err != nil {
+		return NodeStatus{}, err
 	}
-	return NodeStatus{status, l.Conn.(*tls.Conn).ConnectionState().PeerCertificates[0].NotAfter}, nil
+	return NodeStatus{status, *ends.Load()}, nil
 }

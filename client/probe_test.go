@@ -18,14 +18,14 @@ import (
 	"github.com/hexrdev/hexrd/internal/frames"
 )
 
-// withSession runs a session against a node, with a fake clock. A replacement for it is always ready.
+// withSession runs a session against a node, with a fake clock.
 func withSession(t *testing.T, node func(t *testing.T, calls *frames.Conn), test func(t *testing.T, s *session)) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()
-		s, ended := newSession(here, func() { _ = here.Close() }), make(chan struct{})
+		s, ended := newSession(), make(chan struct{})
 		go func() {
 			defer close(ended)
-			s.fail(s.run(t.Context()))
+			s.fail(s.run(t.Context(), here))
 		}()
 		go func() {
 			calls := frames.New(there, maxMessage, writeTimeout)
@@ -115,11 +115,14 @@ func TestProbeOverGRPC(t *testing.T) {
 			hexrv1.RegisterVaultServer(server, vault)
 			go func() { _ = server.Serve(l) }()
 			defer server.Stop()
-			n := newNode(t.Context(), "127.0.0.1:1", func(ctx context.Context, _ target) (net.Conn, error) { return l.DialContext(ctx) })
-			defer n.close()
+			n, err := newNode(t.Context(), "node", l.DialContext, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = n.Close() }()
 			ctx, cancel := context.WithCancel(t.Context())
 			defer time.AfterFunc(3*probeAfter, cancel).Stop()
-			if _, err := hexrv1.NewVaultClient(routeTo(t, n)).List(ctx, &hexrv1.ListRequest{}); status.Code(err) != want {
+			if _, err := hexrv1.NewVaultClient(n).List(ctx, &hexrv1.ListRequest{}); status.Code(err) != want {
 				t.Errorf("%T: the call ended with %v", vault, err)
 			}
 		})

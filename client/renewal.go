@@ -18,12 +18,12 @@ func (c *Client) untilRenewal(dial dialer) dialer {
 	if _, inFiles := c.source.(files); !inFiles || !c.cfg.ReconnectOnRenewal {
 		return dial
 	}
-	return func(ctx context.Context, to target) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) {
 		svid, err := c.source.GetX509SVID() // before the handshake, so that no renewal is missed
 		if err != nil {
-			return dial(ctx, to) // which explains the failure
+			return dial(ctx) // which explains the failure
 		}
-		conn, err := dial(ctx, to)
+		conn, err := dial(ctx)
 		if err != nil {
 			return nil, err
 		}

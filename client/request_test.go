@@ -29,7 +29,7 @@ func (b *busy) ListRequests(context.Context, *hexrv1.ListRequestsRequest) (*hexr
 func TestAnswerOutlastsALimit(t *testing.T) {
 	t.Parallel()
 	n := serveNode(t, &busy{}, func(*frames.Conn) {})
-	c := &Client{ctx: t.Context(), cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}
 	if r, err := c.AwaitAnswer(t.Context(), &hexrv1.SecretRequest{Id: 7}); err != nil || r.GetState() != hexrv1.SecretRequest_APPROVED {
 		t.Errorf("%v: %v", r, err)
 	}

@@ -48,7 +48,7 @@ func TestRotatorMeetsAnOutage(t *testing.T) {
 				answer(t, calls, answerTo(t, call))
 			}
 		})
-		c := &Client{ctx: t.Context(), cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n})}
+		c := &Client{cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n})}
 		_, err := c.Rotate(t.Context(), "k", RotateOptions{Generate: func(context.Context) ([]byte, error) {
 			return nil, errors.New("a value is made, though one was there")
 		}})
@@ -91,7 +91,7 @@ func (s slowCommit) RotateCommit(context.Context, *hexrv1.RotateCommitRequest) (
 func TestRenewalOvertakesCommit(t *testing.T) {
 	slow := slowCommit{committed: make(chan struct{}), refused: make(chan struct{}), once: &sync.Once{}}
 	n := serveNode(t, slow, func(*frames.Conn) {})
-	c := &Client{ctx: t.Context(), cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}
 	done, err := c.Rotate(t.Context(), "k", RotateOptions{
 		Value: []byte("new"), Lease: 3 * time.Millisecond,
 		Verify: func(leased context.Context, _ Secret) error {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"time"
 
@@ -10,11 +9,8 @@ import (
 )
 
 const (
-	// connectWait is how long one try waits for a connection. The attempts continue, but the call can then return to a node that is
-	// connected, or notice that most are down. A first packet that is lost is sent again after a second.
-	connectWait = 1500 * time.Millisecond
 	// quorumWait is how long a call is retried while most nodes are down. It allows two tries at a node that waits two seconds
-	// for a leader, or three tries of connectWait. So a caller with the addresses of three nodes gets an error within five seconds.
+	// for a leader, or three tries of dialTimeout. So a caller with the addresses of three nodes gets an error within five seconds.
 	quorumWait = 3600 * time.Millisecond
 	// electionWait applies instead while a majority may be running. It covers several rounds of votes.
 	electionWait = 12 * time.Second
@@ -32,29 +28,21 @@ type route struct {
 	noLeader, unreached, unknownKey error // the last error of each kind
 }
 
-func (c *Client) newRoute() *route {
+func (c *Client) newRoute() route {
 	c.members.spread()
-	return &route{client: c, node: c.members.node(), begin: time.Now()}
-}
-
-// link returns the connection for the current try. If another node connects first, the try moves there.
-func (r *route) link(ctx context.Context, p protocol) (*link, error) {
-	if l := r.node.responsiveLink(p); l != nil {
-		return l, nil
-	}
-	l, err := r.client.connect(ctx, r.node, p, connectWait)
-	if err == nil && l.node != r.node {
-		r.noteDown(r.node.isDown())
-		r.node = l.node
-	}
-	return l, err
+	return route{client: c, node: c.members.node(), begin: time.Now()}
 }
 
 // failed records a try's error, and returns the error that best describes the tries so far.
 func (r *route) failed(err error) error {
 	reason, proven := reasonOf(err), r.node.proven.Load()
-	r.unclear = reason == reasonUnreachable && !r.node.isDown()
-	r.noteDown(reason == reasonUnreachable && !r.unclear)
+	r.unclear = reason == reasonUnreachable && (!proven || r.node.listens.Load())
+	if r.down == nil {
+		r.down = map[*node]bool{}
+	}
+	if down, tried := r.down[r.node]; down || !tried {
+		r.down[r.node] = reason == reasonUnreachable && !r.unclear
+	}
 	switch reason {
 	case reasonNoLeader:
 		r.noLeader = err
@@ -70,32 +58,16 @@ func (r *route) failed(err error) error {
 		return err
 	}
 	if cfg := r.client.cfg; cfg.quorumWait < cfg.Timeout && time.Since(r.begin) >= cfg.quorumWait { // it was waiting for an election
-		if r.node.isDown() { // as the search for another connection has found
-			err = fromStatus(r.node.unreachable(nil))
-		}
 		err = cmp.Or(r.noLeader, r.unreached, err)
 	}
 	return cmp.Or(r.unknownKey, err) // nodes pause before they refuse a login
-}
-
-func (r *route) noteDown(down bool) {
-	if r.down == nil {
-		r.down = map[*node]bool{}
-	}
-	if wasDown, tried := r.down[r.node]; wasDown || !tried {
-		r.down[r.node] = down
-	}
 }
 
 // lostQuorum reports whether to give up for lack of a quorum. A node gives the same answer during an election, when it is cut
 // off, and when the quorum is lost. So only a majority that is down ends a call early.
 func (r *route) lostQuorum(last error) bool {
 	down, wait := 0, r.client.cfg.quorumWait
-	for _, n := range r.client.members.all() {
-		isDown, tried := r.down[n]
-		if !tried { // a race may have tried it
-			isDown = n.isDown() && n.records.fellSilentAfter(r.begin)
-		}
+	for _, isDown := range r.down {
 		if isDown {
 			down++
 		}
@@ -112,7 +84,7 @@ func (r *route) lostQuorum(last error) bool {
 // call soon knows the new one, while the next node may be the lost leader. And the only proven address may be a load balancer.
 func (r *route) advance(last error) {
 	members := r.client.members
-	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.records.mayListen() && members.dependsOn(r.node))
+	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.listens.Load() && members.dependsOn(r.node))
 	if !r.stayed {
 		members.leave(r.node)
 		r.node = members.node()

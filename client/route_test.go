@@ -20,7 +20,7 @@ func fakeMembers(given, learned string) *members {
 		nodes = append(nodes, &node{addr: string(addr)})
 	}
 	m := newMembers(nodes)
-	m.learn(strings.Split(learned, ""), func(addr string) *node { return &node{addr: addr} })
+	_ = m.learn(strings.Split(learned, ""), func(addr string) (*node, error) { return &node{addr: addr}, nil })
 	return m
 }
 
@@ -33,8 +33,8 @@ var fakeTries = map[string]struct {
 	"reset":    {0, nil, &Error{Code: codes.Unavailable}},
 	"busy":     {0, nil, &Error{Code: codes.ResourceExhausted, Reason: "TOO_MANY_IN_FLIGHT"}},
 	"electing": {2 * time.Second, nil, &Error{Code: codes.Unavailable, Reason: reasonNoLeader}},
-	"paused":   {connectWait, errSlowHandshake, unreachable{}},
-	"silent":   {connectWait, unreachable{}, unreachable{}},
+	"paused":   {dialTimeout, errNoHandshake, unreachable{}},
+	"silent":   {dialTimeout, unreachable{}, unreachable{}},
 }
 
 func TestRoutes(t *testing.T) {
@@ -59,16 +59,14 @@ func TestRoutes(t *testing.T) {
 			client := &Client{cfg: Config{}.withDefaults(), members: fakeMembers(c.given, c.learned), source: c.source}
 			tries := strings.Fields(c.tries)
 			do := func(ctx context.Context, to grpc.ClientConnInterface) (any, error) {
-				n := to.(*route).node
+				n := to.(*node)
 				if len(tries) == 0 || tries[0][:1] != n.addr {
 					t.Fatalf("%s: a try at %s, instead of %v", name, n.addr, tries)
 				}
 				try := fakeTries[tries[0][2:]]
 				tries = tries[1:]
 				sleep.For(ctx, try.takes)
-				n.records.update([]string{n.addr}, nil)
-				n.records.note(n.addr, try.dial)
-				n.proven.CompareAndSwap(false, try.dial == nil)
+				n.dialed(try.dial)
 				return nil, try.call
 			}
 			var err error
@@ -90,6 +88,7 @@ func TestRoutes(t *testing.T) {
 func TestCallWithoutTimeForASecondTryLeavesItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &Client{cfg: Config{Timeout: time.Second}.withDefaults(), members: fakeMembers("a", "bc")}
+		c.members.node().dialed(nil)
 		_, err := call(t.Context(), c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()

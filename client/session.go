@@ -28,8 +28,9 @@ const (
 // session sends many calls over one connection, and matches the answers to them by their ids.
 // docs/decisions/0005-sessions.md says why it exists beside gRPC.
 type session struct {
-	ended chan struct{} // closed once err is set
-	conn  *frames.Conn
+	connected chan struct{} // closed once conn is set
+	ended     chan struct{} // closed once err is set
+	conn      *frames.Conn
 
 	mu           sync.Mutex
 	err          error
@@ -38,7 +39,6 @@ type session struct {
 	pendingBytes int
 
 	// For probe.go:
-	replace   func()      // is called while a probe is late
 	lastHeard time.Time   // the last answer, or the first request after a time without any
 	probe     *time.Timer // runs while calls are pending
 	probed    bool        // since lastHeard
@@ -55,18 +55,17 @@ func newPendingCall(in *hexrv1.Call) *pendingCall {
 	return &pendingCall{answer: make(chan *hexrv1.Answer, 1), size: proto.Size(in)}
 }
 
-func newSession(conn net.Conn, replace func()) *session {
-	return &session{
-		conn: frames.New(conn, maxMessage, writeTimeout), replace: replace,
-		ended: make(chan struct{}), pending: map[uint64]*pendingCall{},
-	}
+func newSession() *session {
+	return &session{connected: make(chan struct{}), ended: make(chan struct{}), pending: map[uint64]*pendingCall{}}
 }
 
 // run reads answers until the connection breaks, the node ends the session, or ctx ends. It
 // returns the error for the calls that are pending then.
-func (s *session) run(ctx context.Context) error {
-	defer func() { _ = s.conn.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = s.conn.Close() })()
+func (s *session) run(ctx context.Context, conn net.Conn) error {
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	s.conn = frames.New(conn, maxMessage, writeTimeout)
+	close(s.connected)
 	for {
 		a := &hexrv1.Answer{}
 		err := s.conn.Read(a)
@@ -110,8 +109,12 @@ func (s *session) fail(err error) {
 
 // call sends a call and waits for its answer.
 func (s *session) call(ctx context.Context, in *hexrv1.Call) (*hexrv1.Answer, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, status.FromContextError(err).Err()
+	select {
+	case <-s.connected:
+	case <-s.ended:
+		return nil, s.err
+	case <-ctx.Done():
+		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	p := newPendingCall(in)
 	if err := s.begin(in, p); err != nil {

@@ -31,11 +31,9 @@ func (s *scripted) client(t *testing.T) *Client {
 	t.Helper()
 	n := serveNode(t, s, s.session)
 	dial := n.dial
-	n.dial = func(ctx context.Context, to target) (net.Conn, error) {
-		if to.protocol == protoSession {
-			s.sessions.Add(1)
-		}
-		return dial(ctx, to)
+	n.dial = func(ctx context.Context) (net.Conn, error) {
+		s.sessions.Add(1)
+		return dial(ctx)
 	}
 	return &Client{ctx: t.Context(), cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n})}
 }
@@ -60,13 +58,12 @@ func serveNode(t *testing.T, vault hexrv1.VaultServer, session func(*frames.Conn
 	sessions := listen(t)
 	var serving sync.WaitGroup
 	serving.Go(func() { serveSessions(&serving, sessions, session) })
-	listeners := [protocols]net.Listener{protoGRPC: overGRPC, protoSession: sessions}
-	n := newNode(context.WithoutCancel(t.Context()), overGRPC.Addr().String(), func(ctx context.Context, to target) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", listeners[to.protocol].Addr().String())
-	})
+	n, err := newNode(context.WithoutCancel(t.Context()), overGRPC.Addr().String(), dialPlain(overGRPC.Addr()), dialPlain(sessions.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
-		n.close()
-		err := sessions.Close()
+		err := errors.Join(n.Close(), sessions.Close())
 		server.Stop()
 		serving.Wait()
 		if err := errors.Join(err, <-done); err != nil {
@@ -76,9 +73,10 @@ func serveNode(t *testing.T, vault hexrv1.VaultServer, session func(*frames.Conn
 	return n
 }
 
-// routeTo makes single tries at a node.
-func routeTo(t *testing.T, n *node) *route {
-	return (&Client{ctx: t.Context(), cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}).newRoute()
+func dialPlain(to net.Addr) dialer {
+	return func(ctx context.Context) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", to.String())
+	}
 }
 
 func serveSessions(serving *sync.WaitGroup, l net.Listener, session func(*frames.Conn)) {
@@ -188,6 +186,39 @@ func TestSessionBreaks(t *testing.T) {
 	var e *Error
 	if _, err := c.Get(t.Context(), "k"); !errors.As(err, &e) || e.Reason != "NO_IDENTITY" || s.sessions.Load() != 3 {
 		t.Errorf("the last word is %v, %d sessions", err, s.sessions.Load())
+	}
+}
+
+// A node that can't be reached is not dialled for each call, and after a while again.
+func TestSessionUnreachable(t *testing.T) {
+	s := &scripted{session: func(calls *frames.Conn) {
+		for call := readCall(calls); call != nil; call = readCall(calls) {
+			answer(t, calls, answerTo(t, call))
+		}
+	}}
+	c := s.client(t)
+	c.cfg.callRetries = 1
+	n := c.members.node()
+	dial, dials := n.dial, 0
+	n.dial = func(ctx context.Context) (net.Conn, error) {
+		if dials++; dials < 4 {
+			return nil, errors.New("not reached")
+		}
+		return dial(ctx)
+	}
+	tries := 0
+	for {
+		tries++
+		_, err := c.Get(t.Context(), "k")
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, ErrUnavailable) {
+			t.Fatal(err)
+		}
+	}
+	if dials != 4 || tries < dials {
+		t.Errorf("%d dials for %d tries", dials, tries)
 	}
 }
 

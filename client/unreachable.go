@@ -29,16 +29,9 @@ func asUnreachable(err error) unreachable {
 	return u
 }
 
-// errMayListen marks an address that gives no connection, but is not known to be down. For example, a load balancer accepts a
-// connection while its node is gone or paused, and then closes it or stays silent.
-var errMayListen = errors.New("something may be listening")
-
-// Why an address has given no connection so far, at each step of making one.
-var (
-	errSlowLookup    = errors.Join(unreachable{"the host name's lookup timed out: check the name servers"}, errMayListen)
-	errTimedOut      = unreachable{"the connection timed out: check the address and the firewall"}
-	errSlowHandshake = errors.Join(errTimedOut, errMayListen)
-)
+// errNoHandshake marks an address that accepts a connection, and then closes it or stays silent. A load balancer does so while
+// its node is gone or paused.
+var errNoHandshake = errors.New("no TLS handshake")
 
 func brokeInHandshake(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
@@ -70,8 +63,6 @@ func explainDial(err error, src source) unreachable {
 		return unreachable{"this process no longer has an SVID: " + checkRenewal(src)}
 	case len(svid.Certificates) > 0 && time.Now().After(svid.Certificates[0].NotAfter):
 		return unreachable{"this process's own SVID has expired: " + checkRenewal(src)}
-	case errors.As(err, &dns) && dns.IsTimeout:
-		return asUnreachable(errSlowLookup)
 	case errors.As(err, &dns):
 		return unreachable{"unknown host name: check the address"}
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -83,7 +74,7 @@ func explainDial(err error, src source) unreachable {
 	case isUnverified(err):
 		return unreachable{"the node's certificate is not signed by a CA in this process's trust bundle: use the bundle of the cluster's trust domain"}
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return errTimedOut
+		return unreachable{"the connection timed out: check the address and the firewall"}
 	}
 	return asUnreachable(err)
 }

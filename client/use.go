@@ -94,13 +94,14 @@ func (c *Client) CheckReceipts(ctx context.Context, agentToken string, receipts 
 // BrokerToken asks the cluster for this agent's JWT-SVID for a broker of its tenant, given by its SPIFFE ID. It is for
 // agents that have no Workload API. Each call has an audit row, so reuse the token.
 func (c *Client) BrokerToken(ctx context.Context, broker string) (string, error) {
-	c.members.first.Do(c.members.askSoon) // as any first call does
-	// The token expires with the connection's SVID, and an open connection may predate a renewal.
-	fresh := c.separate(c.members.all()...)
-	defer fresh.disconnect()
-	resp, err := call(ctx, fresh, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.BrokerTokenResponse, error) {
-		defer func() { n.(*route).node.closeIdle() }() // the next try may follow a new login
-		return hexrv1.NewAuthClient(n).BrokerToken(ctx, &hexrv1.BrokerTokenRequest{Audience: broker})
+	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.BrokerTokenResponse, error) {
+		// The token expires with the connection's SVID, and an open connection may predate a renewal.
+		fresh, err := c.openNode(n.(*node).addr)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = fresh.Close() }()
+		return hexrv1.NewAuthClient(fresh).BrokerToken(ctx, &hexrv1.BrokerTokenRequest{Audience: broker})
 	})
 	return resp.GetToken(), err
 }

@@ -33,7 +33,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 	r := c.newRoute()
 	for pauses := 0; ; pauses++ {
 		w.heard = false
-		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, r))
+		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, r.node))
 		switch {
 		case w.fnErr != nil:
 			return w.fnErr
@@ -48,7 +48,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 		if w.heard {
 			pauses = 0
 			r.resumed()
-		} else {
+		} else if !c.pacer.overloaded() { // otherwise the crowd is still there
 			w.retry = 0
 		}
 		r.advance(err)
@@ -80,19 +80,15 @@ func (w *watch) mayGoOn(err error) bool {
 }
 
 // follow reads the events of one node until that ends the stream or falls silent.
-func (w *watch) follow(ctx context.Context, r *route) error {
-	l, err := r.link(ctx, protoGRPC)
-	if err != nil {
-		return fromStatus(err)
-	}
+func (w *watch) follow(ctx context.Context, n *node) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	timeout := time.AfterFunc(w.client.cfg.AttemptTimeout+maxSilence, func() {
 		cancel()
-		l.checkGRPC()
+		n.checkGRPC()
 	})
 	defer timeout.Stop()
-	stream, err := hexrv1.NewVaultClient(l).Watch(ctx, w.req)
+	stream, err := hexrv1.NewVaultClient(n).Watch(ctx, w.req)
 	if err != nil {
 		return fromStatus(err)
 	}
