@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from hexr import VaultClient
+from hexr import VaultClient, _identity
 from hexr import vault as functions
 from hexr._net.cluster import shared
 from hexr._net.connection import Connection
@@ -122,11 +122,13 @@ def own_connections() -> None:
 
 @pytest.fixture
 def streams(monkeypatch: pytest.MonkeyPatch) -> list[Stream]:
-    """Every connection to a node that is attempted from now on."""
+    """Every connection to a node that this test's identity attempts from now on. An earlier test's race may still be running."""
     made: list[Stream] = []
 
-    def connect(*args: Any) -> Stream:
-        made.append(stream := Stream(*args))
+    def connect(record: Any, svid: Any) -> Stream:
+        stream, source = Stream(record, svid), _identity.used_source()
+        if source and any(own.spiffe_id == svid.spiffe_id for own in source.identities()):
+            made.append(stream)
         return stream
 
     monkeypatch.setattr("hexr._net.race.Stream", connect)

@@ -36,7 +36,7 @@ class Pools:
     def get(self, route: Hashable, make: Callable[[], Pool]) -> Pool:
         pools, hub = self._pools, _threads.hub()
         if hub is not None and not hub.main_hub:  # a thread of gevent's pool, whose connections must end with it
-            pools = vars(hub).setdefault(f"_hexr_pools_{os.getpid()}", {})
+            pools = hub.__dict__.setdefault(f"_hexr_pools_{os.getpid()}", {})
         if route not in pools:
             pool = make()
             # The garbage collector may close an abandoned stream while this thread holds httpcore's lock.
