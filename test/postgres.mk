@@ -11,7 +11,7 @@ test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node
 SLOW += test-rotation
 .PHONY: test-rotation
 test-rotation: build $(POSTGRES)/valkey/installed ## Run the manual's rotations of PostgreSQL and Valkey through kills and outages
-	$(POSTGRES_PYTEST) test/postgres/rotation_faults.py test/rotation
+	$(POSTGRES_PYTEST) test/postgres/rotation_faults.py test/passwords
 
 .PHONY: bench-postgres
 bench-postgres: build $(POSTGRES)/installed ## Compare direct and brokered PostgreSQL connections with pgbench
