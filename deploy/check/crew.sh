@@ -109,7 +109,7 @@ test_identities() {
 
 test_restarts() {
 	kubectl rollout restart statefulset/hexrd
-	guide await-roles.yaml | follow # restarts the crew, whose pods now have a default ID that may come first
+	guide await-roles.patch | follow # restarts the crew, whose pods now have a default ID that may come first
 	kubectl rollout status statefulset/hexrd --timeout 6m
 	expect_crew_works
 }

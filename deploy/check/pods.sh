@@ -84,7 +84,7 @@ start_kubernetes() {
 	kubelet load hexrd-crew crew:v1
 	cp -RL .. "$copy"
 	sed -i -E "s#REGISTRY/(hexrd|crew):VERSION#localhost/\1:v1#; s#TRUST-DOMAIN#prod.example#; s#CLASS#spire#
-		/^    helm install/s#\$# --set spread=,resources.requests.cpu=100m#" "$copy/README.md" "$copy"/kubernetes/{,crew/}*.yaml
+		/^    helm install/s#\$# --set spread=,resources.requests.cpu=100m#" "$copy/README.md" "$copy"/kubernetes/{,crew/}*.yaml "$copy"/kubernetes/crew/*.patch
 	for namespace in hexrd acme; do
 		kubectl create namespace $namespace --save-config
 		kubectl -n $namespace create quota compute --hard requests.cpu=2,requests.memory=4Gi,limits.memory=16Gi

@@ -16,8 +16,8 @@ NEW_KEY = KEY.replace("Zq8", "New")
 
 # What the page's excerpts leave to the reader.
 PRELUDE = "from hexr import vault\n"
-# A watch never returns, and a call with three dots is only an outline. test/postgres runs the rotation.
-NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|import psycopg")
+# A watch never returns, and a call with three dots is only an outline. The rotations need a service, and have their own tests.
+NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|\bapply=")
 
 ROLE_TESTS = """
 import pytest
