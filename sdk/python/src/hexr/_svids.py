@@ -55,7 +55,7 @@ class Fetched:
         return undecided or declared.names_agent()
 
     def names(self, declared: Declared, ask: Ask, deadline: float) -> Mapping[str, str]:
-        """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
+        """What each SVID is mapped to, where that matters. Only the nodes know, unless its ID has
         hexrd's own form; they are asked again when the SVIDs are fetched again."""
         if not self.needs_names(declared):
             return {spiffe_id: spiffe_id for spiffe_id in self.svids}

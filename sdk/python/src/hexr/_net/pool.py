@@ -17,7 +17,7 @@ from .nodes import Nodes
 from .race import Race
 
 MAX_IDLE = 64
-_LINGER = 2.0  # seconds that a race goes on after a call gave up, so that short timeouts also lead past a hung node
+_LINGER = 2.0  # seconds that a race continues after a call gave up, so that short timeouts also lead past a hung node
 
 Claim = Future[Connection]
 

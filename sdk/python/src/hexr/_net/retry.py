@@ -21,7 +21,7 @@ _SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS", "UNKNOW
 
 
 def backoff(earlier: int, first: float, longest: float) -> float:
-    """The seconds to pause after so many earlier pauses. They double from first to longest, and vary by half."""
+    """The seconds to pause after that number of earlier pauses. They double from first to longest, and vary by half."""
     return min(longest, first * 2.0 ** min(earlier, 30)) * random.uniform(0.5, 1.5)
 
 

@@ -66,9 +66,8 @@ class Stream:
 
     def read(self) -> bytes:
         try:
-            if (
-                not self._incoming.pending
-            ):  # saves a futile call of OpenSSL; a read takes a whole record, so it holds nothing
+            # Each read takes a whole record, so OpenSSL has nothing to give until more bytes arrive.
+            if not self._incoming.pending:
                 self._exchange()
             return self._complete(partial(self._tls.read, _CHUNK))
         except ssl.SSLEOFError:  # as SSLSocket has it; HTTP says where an answer ends

@@ -24,7 +24,7 @@ _QUORUM_WAIT = 2.5  # and of that while most nodes are down; each node waits for
 
 NO_ANSWER = (OSError, h11.ProtocolError)  # what `failure` takes
 
-# Reasons for which the SVID, or what it was taken for, may be old.
+# Reasons for which the SVID, or the identity that it was mapped to, may be old.
 _DEAD_SVID = ("LOGIN_ENDED", "SVID_EXPIRED")
 _IDENTITY = (*_DEAD_SVID, NOT_A_NODE, "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 

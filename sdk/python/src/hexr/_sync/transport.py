@@ -88,7 +88,7 @@ class Transport(BaseTransport):
         return self.check_identity(result)
 
     def open(self, request: Request[Any], tries: Tries, silence: float) -> Connection | HexrError:
-        """One try for a response that goes on. The caller reads it and closes it."""
+        """One try for a streamed response. The caller reads it and closes it."""
         if (local := wire.local) is not None:
             return local.send(request)
         if isinstance(pool := self._pool(tries), HexrError):
