@@ -163,3 +163,11 @@ def test_a_process_loads_once_off_the_loop_and_exits_quietly(vault: VaultClient,
         done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=240)
     assert (done.stdout.splitlines(), done.stderr) == (["import in a thread", "parse in a thread", *["span"] * 6], "")
     assert connections(proxy)[-1] == connections(proxy)[-2]
+
+
+def test_a_mocked_vault_needs_no_identity() -> None:
+    vault = MagicMock()
+    vault.get.return_value = vault.get_secret.return_value.reveal.return_value = "sk-mocked"
+    with provider() as server:
+        hexr_llm(**question(server), vault=vault)
+    assert server.requests[0].headers["authorization"] == "Bearer sk-mocked"

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from .. import _deprecated, _genai, _tasks
+from .. import _deprecated, _genai, _rolesfile, _tasks
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import service_host
 from .._llm_libraries import Library
@@ -128,7 +128,8 @@ def async_hexr_llm(
     async def answer_once_the_role_is_there() -> Answer | AsyncIterator[str]:
         return await _answer(await in_role_thread(declared, deadline, partial(prepare, declared, deadline)), vault)
 
-    return answer_once_the_role_is_there() if may_wait(declared) else _answer(prepare(declared, deadline), vault)
+    may_be_late = bool(_rolesfile.PATH) and may_wait(declared)
+    return answer_once_the_role_is_there() if may_be_late else _answer(prepare(declared, deadline), vault)
 
 
 async def _answer(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncIterator[str]:

@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from .. import _deprecated, _genai, _threads
+from .. import _deprecated, _genai, _rolesfile, _threads
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import service_host
 from .._llm_libraries import Library
@@ -129,7 +129,8 @@ def hexr_llm(
     def answer_once_the_role_is_there() -> Answer | Iterator[str]:
         return _answer(in_role_thread(declared, deadline, partial(prepare, declared, deadline)), vault)
 
-    return answer_once_the_role_is_there() if may_wait(declared) else _answer(prepare(declared, deadline), vault)
+    may_be_late = bool(_rolesfile.PATH) and may_wait(declared)
+    return answer_once_the_role_is_there() if may_be_late else _answer(prepare(declared, deadline), vault)
 
 
 def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:
