@@ -4,6 +4,7 @@ import asyncio
 import socket
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 import trio
@@ -82,6 +83,15 @@ def test_a_new_client_checks_the_health_of_its_own_node(vault, cluster):
         assert used.health() == {"status": "ok"}
         with pytest.raises(UnavailableError):
             VaultClient(address, timeout=0.5).health()
+
+
+def test_calls_end_in_a_process_that_can_start_no_thread(vault, monkeypatch):
+    """As in an atexit function of Python 3.12."""
+    monkeypatch.setattr("hexr._threads.Thread.start", Mock(side_effect=RuntimeError))
+    assert not vault.exists("K")
+    with socket.socket() as dead, pytest.raises(UnavailableError):
+        dead.bind(("127.0.0.1", 0))
+        VaultClient(f"127.0.0.1:{dead.getsockname()[1]}", timeout=0.2).get("K")
 
 
 UNCLOSED = """

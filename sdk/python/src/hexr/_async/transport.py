@@ -141,7 +141,7 @@ async def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrEr
         except TimeoutError:
             if time.monotonic() >= deadline:
                 raise
-            with pool.probing(connection):
+            with pool.probing(connection, deadline):
                 status = await complete(connection.read_status, stream, _RETRY_AFTER, deadline)
         return request.answer(status, await complete(connection.read_all, stream, _RETRY_AFTER, deadline))
     finally:
@@ -150,7 +150,7 @@ async def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrEr
 
 async def _borrow(pool: Pool, tries: Tries) -> Connection:
     """Waits for a connection, or raises NotSent."""
-    claim = pool.claim()
+    claim = pool.claim(tries.deadline)
     try:
         while not claim.done():
             left = tries.deadline - time.monotonic()

@@ -30,7 +30,7 @@ class Pool:
         self.svid, self._nodes = svid, nodes
         self.claimed_at = time.monotonic()
         self.epoch: int | None = None  # of its newest connection
-        self._connected_at = self._wanted_until = -math.inf
+        self._connected_at = self._wanted_until = self._last_deadline = -math.inf
         self._max_idle = MAX_IDLE
         self._closed = False
         self._reset()
@@ -43,7 +43,7 @@ class Pool:
         self._silent: set[Connection] = set()  # lent, and being probed
         self._race: Race | None = None
 
-    def claim(self) -> Claim:
+    def claim(self, deadline: float = math.inf) -> Claim:
         """Asks for a connection. The caller must give it back, or withdraw the claim."""
         claim = Claim()
         with self._lock:
@@ -54,6 +54,7 @@ class Pool:
                 claim.set_result(connection)
             else:
                 self._claims.append(claim)
+                self._last_deadline = max(self._last_deadline, deadline + _LINGER)
         self._start_race()
         return claim
 
@@ -74,7 +75,7 @@ class Pool:
                 connection.close()
 
     @contextlib.contextmanager
-    def probing(self, silent: Connection) -> Generator[None]:
+    def probing(self, silent: Connection, deadline: float) -> Generator[None]:
         """Races for a new connection while the caller keeps waiting for a silent one. If another node wins, the silent one
         is interrupted. A node that only waits for a quorum wins itself, since it still answers handshakes. Behind a
         load balancer the winner says nothing about that node, so only another record counts."""
@@ -82,6 +83,7 @@ class Pool:
             has_answered_since = silent.epoch == self.epoch and self._connected_at > silent.stream.active_at
             if not has_answered_since:
                 self._silent.add(silent)
+                self._last_deadline = max(self._last_deadline, deadline + _LINGER)
         try:
             self._start_race()
             yield
@@ -148,7 +150,10 @@ class Pool:
             self._claims.popleft().set_exception(err)
 
     def _is_wanted(self) -> bool:
-        return bool(self._claims or self._silent) or time.monotonic() < self._wanted_until
+        """A caller that runs the race itself, for lack of a thread, cannot withdraw at its deadline."""
+        now = time.monotonic()
+        call_waits = bool(self._claims or self._silent) and now < self._last_deadline
+        return call_waits or now < self._wanted_until
 
     def _needs_race(self) -> bool:
         return self._race is None and self._is_wanted()

@@ -142,7 +142,7 @@ def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
         except TimeoutError:
             if time.monotonic() >= deadline:
                 raise
-            with pool.probing(connection):
+            with pool.probing(connection, deadline):
                 status = complete(connection.read_status, stream, _RETRY_AFTER, deadline)
         return request.answer(status, complete(connection.read_all, stream, _RETRY_AFTER, deadline))
     finally:
@@ -151,7 +151,7 @@ def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
 
 def _borrow(pool: Pool, tries: Tries) -> Connection:
     """Waits for a connection, or raises NotSent."""
-    claim = pool.claim()
+    claim = pool.claim(tries.deadline)
     try:
         while not claim.done():
             left = tries.deadline - time.monotonic()
