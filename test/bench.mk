@@ -68,7 +68,7 @@ bench-fleet-released: bench-tables $(TOOLS)/bench-replicas-released ## Measure b
 	$(FLEET) fleet --replicas $(TOOLS)/bench-replicas-released --commit $(COMMIT) $(FLAGS)
 
 bench-fleet-lone: bench-replicas $(TOOLS)/bench-replicas-released ## Measure a Go client's failover on an idle cluster, beside 0.6.0's
-	$(FLEET) lone $(FLEET_REPORT)
+	$(FLEET) lone --commit $(COMMIT) --out $(TOOLS)/$@.json $(FLAGS)
 
 .PHONY: bench-streams
 bench-streams: bench-tables ## Measure the memory of 200 brokered streams with large request bodies, into docs/performance.md
