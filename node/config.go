@@ -58,6 +58,8 @@ type Config struct {
 
 	// OnStep, if not nil, is told each step of Open as it begins.
 	OnStep func(step string)
+	// OnLogWrite, if not nil, is told how long each write to the raft log took.
+	OnLogWrite func(time.Duration)
 	// Refuse, if not nil, is called on the leader before an access enters the log. Any outcome but 0 refuses that one access, without
 	// an audit row.
 	Refuse func(*fsmpb.Access) fsmpb.Outcome
@@ -76,12 +78,10 @@ type Config struct {
 // DefaultLease is the default of Timers.Lease.
 const DefaultLease = 500 * time.Millisecond
 
-// Timers of raft. Zero fields mean the defaults. Heartbeats wait behind a
-// follower's log sync (see internal/raftfix): the election timeout must exceed the
-// slowest usual sync, or a busy disk costs elections.
+// Timers of raft. Zero fields mean the defaults.
 type Timers struct {
-	Heartbeat time.Duration // 1 s
-	Election  time.Duration // 1 s
+	Heartbeat time.Duration // 1 s; a leader gives way if an entry takes three times as long
+	Election  time.Duration // 1 s, and up to eight times that while rounds of votes fail
 	Lease     time.Duration // 500 ms: a leader that no majority answers for so long steps down
 	Hang      time.Duration // 10 s: a sync that takes longer means that the disk hangs
 	// LateAnswer is 3 s: a read whose answer took longer is decided again.

@@ -27,7 +27,7 @@ const (
 )
 
 // failover starts an election as soon as the leader's process has ended, which shows because its connections close and new ones are
-// refused. Raft alone would wait for its timers, which must be longer than a slow disk's sync. It would then lose a round, because
+// refused. Raft alone would wait for its timers. It would then lose a round, because
 // followers that have not timed out yet refuse their votes. A leader that is paused or cut off, or whose machine is gone, is left to
 // the timers.
 type failover struct {

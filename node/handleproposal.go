@@ -26,6 +26,7 @@ func (b *leaderBatcher) handlePropose(ctx context.Context, from string, proposal
 	if _, err := b.members.asLeader(); err != nil {
 		return nil, err
 	}
+	b.reached.Store(true)
 	b.clock.record(from, p.GetNodeTime())
 	b.marks.add(p.GetMark())
 	if len(p.GetAccesses()) == 0 { // a report

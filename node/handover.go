@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -33,14 +34,15 @@ func notHandedOver(why string) error {
 type handover struct {
 	members *members
 	peers   peers
-	appends appendLock
+	appends *appendLock
 }
 
 // Transfer hands leadership to a voter, or with an empty ID to the one whose log reaches
 // furthest. Raft's own transfer refuses all entries until its target has them all, and where
 // that one is down it may do so for good. Here the target is asked first. Then entries wait,
 // for a bounded time, while it gets the last ones and stands for election (Raft, section
-// 3.10). If it does not lead by then, this node goes on leading.
+// 3.10). If it does not lead by then, this node goes on leading. A transfer needs neither this node's disk
+// nor incoming connections.
 func (h *handover) Transfer(ctx context.Context, id string) error {
 	r, err := h.members.asLeader()
 	if err != nil || id == h.members.self {
@@ -53,17 +55,18 @@ func (h *handover) Transfer(ctx context.Context, id string) error {
 	if err := h.awaitLog(ctx, catchUpTimeout, to, r.LastIndex()); err != nil {
 		return err
 	}
-	if !h.appends.lock(ctx) {
+	resume := h.appends.pause(ctx, handOverTimeout/2)
+	defer resume()
+	if ctx.Err() != nil {
 		return notHandedOver("timed out; try again")
 	}
-	defer h.appends.unlock()
 	if err := h.awaitLog(ctx, handOverTimeout/2, to, r.LastIndex()); err != nil {
 		return err
 	}
 	return h.handOver(ctx, r, to)
 }
 
-// successor returns the voter with an ID, or without an ID the voter that answers and has the longest log.
+// successor returns the voter with an ID, or without an ID the voter that answers and has the longest log, and then the quickest disk.
 func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, err error) {
 	if id != "" {
 		if to = h.members.find(id); !to.GetVoter() {
@@ -72,14 +75,14 @@ func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, 
 		return to, nil
 	}
 	others, _ := h.members.otherVoters()
-	longest := uint64(0)
+	var best PeerStatus
 	h.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
-		if status.LastIndex > longest {
-			to, longest = s, status.LastIndex
+		if cmp.Or(cmp.Compare(best.LastIndex, status.LastIndex), compareDisks(status, best)) < 0 {
+			to, best = s, status
 		}
 		return false
 	})
-	if longest == 0 {
+	if best.LastIndex == 0 {
 		return nil, notHandedOver("no other voter is reachable")
 	}
 	return to, nil

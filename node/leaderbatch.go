@@ -29,11 +29,12 @@ type leaderBatcher struct {
 	queue    *fairQueue
 	clock    leaderClock
 	marks    marks // of other nodes, for the next entry
-	appends  appendLock
+	appends  *appendLock
 	handover *handover
 	// pending counts the entries whose callers wait for results here.
 	pending *atomic.Int64
 
+	reached     atomic.Bool // a follower's proposal or report has arrived since leaderCheck last looked
 	handingOver atomic.Bool
 	// Only run uses these.
 	lastTime   int64             // of the last entry

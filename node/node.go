@@ -45,6 +45,7 @@ type Node struct {
 	leader    *leaderBatcher
 	follower  *followerBatcher
 	catchUp   *catchUp
+	survey    *survey
 
 	hadState  bool          // the directory held a node when it was opened
 	logMarks  marks         // those in the log then: the store may be behind it
@@ -113,7 +114,7 @@ func (n *Node) checkFormat() error {
 func (n *Node) openFiles() (err error) {
 	n.cfg.OnStep("opening the raft log")
 	if n.raftLog, err = raftlog.Open(filepath.Join(n.cfg.Dir, raftDir), raftlog.Config{ // first: its lock tells of another process
-		Keys: n.cfg.Keys, Logger: n.cfg.Logger, Hang: n.cfg.Timers.Hang, Failed: n.tasks.Fail, Halt: n.halt,
+		Keys: n.cfg.Keys, Logger: n.cfg.Logger, Hang: n.cfg.Timers.Hang, Failed: n.tasks.Fail, Halt: n.halt, OnWrite: n.cfg.OnLogWrite,
 	}); err != nil {
 		return err
 	}
@@ -172,6 +173,7 @@ func (n *Node) connectParts() {
 		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, takeSnapshot: n.runner.takeSnapshot,
 	}
 	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store}
+	n.survey = &survey{members: n.members, peers: peers, writes: n.raftLog.WriteTimes, log: n.cfg.Logger}
 	n.machine.restored = n.runner.restored
 	n.snapshots.damaged = n.replaceSnapshot
 }
@@ -232,7 +234,7 @@ func (n *Node) takePart() error {
 	reclaimer := &reclaimer{cfg: n.cfg, store: n.store, snapshots: n.snapshots, takeSnapshot: n.runner.takeSnapshot}
 	for _, task := range []func(context.Context){
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run, n.catchUp.run,
-		expiry.runScopeIndex, n.runner.keeper.run, n.runner.keeper.guardDisk, reclaimer.run,
+		expiry.runScopeIndex, n.runner.keeper.run, n.runner.keeper.guardDisk, reclaimer.run, n.newGiveWay().run, n.survey.run,
 		func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)

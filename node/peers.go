@@ -6,6 +6,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
 const askTimeout = 2 * time.Second
@@ -20,6 +21,9 @@ type PeerStatus struct {
 	MarkIndex, MarkTerm uint64 // the highest mark of the asking node that it knows; 0: none
 	Members             []*fsmpb.Server
 	FreeBytes           *uint64 // on its disk; nil: unknown
+	Leads               bool
+	RaftIsDown          bool               // it has not started, or has stopped
+	Writes              raftlog.WriteTimes // zero for nodes up to 0.7.0
 }
 
 // peers asks other nodes.

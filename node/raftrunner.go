@@ -76,7 +76,10 @@ func (s *raftRunner) start() error {
 	fault.Point("start.raft")
 	s.members.raft.Store(i)
 	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i) })
-	s.tasks.Go(func(ctx context.Context) { s.allowElections(ctx, i) })
+	s.tasks.Go(func(ctx context.Context) {
+		s.allowElections(ctx, i)
+		s.timeElections(ctx, i)
+	})
 	if s.tasks.Ended() { // Close or Fail may not have seen this instance
 		return s.shutdown(context.Background(), i)
 	}

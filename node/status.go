@@ -4,12 +4,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
 // Status is where the replica stands. It needs no quorum.
 type Status struct {
 	Role, LeaderID              string
 	Term, FirstIndex, LastIndex uint64
+	Writes                      raftlog.WriteTimes
 }
 
 // Status of this node.
@@ -18,7 +21,7 @@ func (n *Node) Status() Status {
 	if r == nil {
 		return Status{Role: "starting"}
 	}
-	s := Status{Role: "shutdown"}
+	s := Status{Role: "shutdown", Writes: n.raftLog.WriteTimes()}
 	s.LeaderID, _ = n.Leader()
 	s.Term, s.LastIndex = r.CurrentTerm(), r.LastIndex()
 	s.FirstIndex, _ = n.raftLog.FirstIndex() // fails only once the log is closed

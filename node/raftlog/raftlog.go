@@ -42,6 +42,8 @@ type Config struct {
 	// Halt is called when an entry can't be read, or term or vote can't be stored. Raft panics
 	// once it is told: Halt need not return.
 	Halt func(error)
+	// OnWrite is told how long each write of entries, a term or a vote took.
+	OnWrite func(time.Duration)
 }
 
 func (c Config) withDefaults() Config {
@@ -57,6 +59,9 @@ func (c Config) withDefaults() Config {
 	if c.Halt == nil {
 		c.Halt = func(error) {}
 	}
+	if c.OnWrite == nil {
+		c.OnWrite = func(time.Duration) {}
+	}
 	return c
 }
 
@@ -67,6 +72,7 @@ type Log struct {
 
 	disk  *diskLog
 	votes *sealedVotes
+	timer *writeTimer
 }
 
 // Open opens the log in a directory, or makes an empty one.
@@ -87,8 +93,9 @@ func Open(dir string, c Config) (*Log, error) {
 		}
 		return Open(dir, c)
 	}
-	sealed := &sealedVotes{votes: votes, keys: c.Keys, halt: c.Halt}
-	return &Log{LogStore: newLogCache(sealedLog{disk, c.Keys, c.Halt}), StableStore: sealed, disk: disk, votes: sealed}, nil
+	timer := newWriteTimer(c.Logger, c.OnWrite)
+	sealed := &sealedVotes{votes: votes, keys: c.Keys, halt: c.Halt, timer: timer}
+	return &Log{LogStore: newLogCache(sealedLog{disk, c.Keys, c.Halt}), StableStore: sealed, disk: disk, votes: sealed, timer: timer}, nil
 }
 
 // openFiles opens the file of term and vote, and then the entries, or makes them in that order. Raft stores a term only after both.

@@ -98,6 +98,7 @@ type sealedVotes struct {
 	votes *raftboltdb.BoltStore
 	keys  *seal.Keyring
 	halt  func(error) // is called when term or vote can't be stored: raft would panic
+	timer *writeTimer
 
 	mu       sync.Mutex // held while something is stored
 	voteTerm []byte     // of the vote that raft is about to store
@@ -127,7 +128,7 @@ func (v *sealedVotes) Set(key, val []byte) error {
 func (v *sealedVotes) set(key, val []byte) error {
 	sealed, err := v.keys.SealRow(v.additionalData(key), val)
 	if err == nil {
-		err = v.votes.Set(key, sealed)
+		err = v.timer.measure(func() error { return v.votes.Set(key, sealed) })
 	}
 	if err != nil {
 		err = fmt.Errorf("%w: store term or vote: %w", ErrDisk, err)

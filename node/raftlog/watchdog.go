@@ -6,7 +6,7 @@ import (
 )
 
 // watchdog reports a disk that fails or hangs, so that the node ends. No entry commits without the
-// leader's write: a leader whose disk hangs keeps leading, answers nothing, and can't even hand over
+// leader's write, and raft lets a leader whose disk hangs keep leading
 // (hashicorp/raft#503).
 type watchdog struct {
 	hang   time.Duration // how long a write may take

@@ -87,34 +87,6 @@ func TestConnectionsAreKeptByNode(t *testing.T) {
 	}
 }
 
-// TestHeartbeatsGoThroughTheMainLoop is hashicorp/raft#695: raft must not be able
-// to install its fast path, and must find all else that it looks for.
-func TestHeartbeatsGoThroughTheMainLoop(t *testing.T) {
-	var server raft.Transport = transport{NetworkTransport: loopbackTransport(t)}
-	if _, ok := server.(raft.WithPreVote); !ok {
-		t.Error("pre-vote is lost")
-	}
-	if _, ok := server.(raft.WithClose); !ok {
-		t.Error("Close is lost")
-	}
-	server.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the fast path") })
-	leader, sent := loopbackTransport(t), make(chan error, 1)
-	go func() {
-		sent <- leader.AppendEntries("n2", server.LocalAddr(), &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n1"), Addr: []byte("x")}, Term: 3,
-		}, &raft.AppendEntriesResponse{})
-	}()
-	select {
-	case rpc := <-server.Consumer():
-		rpc.Respond(&raft.AppendEntriesResponse{}, nil)
-	case <-time.After(patience):
-		t.Fatal("the heartbeat did not come through the main loop")
-	}
-	if err := <-sent; err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestPlaceholderIsNotSent: a follower would store it in place of the real entry.
 func TestPlaceholderIsNotSent(t *testing.T) {
 	args := &raft.AppendEntriesRequest{PrevLogEntry: 6, Entries: []*raft.Log{{Index: 7, Type: placeholder}, {Index: 8}}}

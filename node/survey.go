@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/node/raftlog"
+)
+
+const (
+	surveyInterval = 2 * time.Second
+	// cutOffAfter is how long a node may reach no other voter. A leader that its followers cannot reach gives way well before that.
+	cutOffAfter = 30 * time.Second
+)
+
+// Contact is what a node has learned from the other voters in the last seconds.
+type Contact struct {
+	// CutOff means that the node has reached no other voter for 30 s. It may still get the leader's entries, but can forward no call.
+	CutOff bool
+	// LeftOut means that the node has no leader, and that no election will give it one: it reaches no majority, or the others have one.
+	LeftOut bool
+	// Stalled means that the disks that a commit needs are so slow that reads fail.
+	Stalled bool
+}
+
+// Contact does not wait for other nodes.
+func (n *Node) Contact() Contact {
+	if c := n.survey.latest.Load(); c != nil {
+		return *c
+	}
+	return Contact{}
+}
+
+// survey keeps asking the other voters for their status. Heartbeats only show that the leader reaches this node.
+type survey struct {
+	members *members
+	peers   peers
+	writes  func() raftlog.WriteTimes // this node's
+	log     *slog.Logger
+	latest  atomic.Pointer[Contact]
+
+	aloneSince time.Time // zero while another voter answers; only run uses it
+}
+
+func (s *survey) run(ctx context.Context) {
+	for wasCutOff := false; ; {
+		changed := s.members.leaderChanged.Next()
+		others, majority := s.members.otherVoters()
+		before, _ := s.members.Leader()
+		voters := []PeerStatus{{Leads: before == s.members.self, Writes: s.writes()}}
+		s.peers.askUntil(ctx, others, func(_ *fsmpb.Server, status PeerStatus) bool {
+			if !status.RaftIsDown {
+				voters = append(voters, status)
+			}
+			return false
+		})
+		after, _ := s.members.Leader()
+		contact := s.judge(voters, majority, before != "" || after != "")
+		if contact.CutOff && !wasCutOff {
+			s.log.Warn("this node has reached no other voter for 30 s; if they are running, check its outgoing connections and DNS")
+		}
+		wasCutOff = contact.CutOff
+		s.latest.Store(&contact)
+		select {
+		case <-time.After(surveyInterval):
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// judge takes the status of this node and of the voters that answered.
+func (s *survey) judge(voters []PeerStatus, majority int, hasLeader bool) Contact {
+	hasMajority := len(voters) >= majority
+	alone := len(voters) == 1 && !hasMajority
+	if !alone {
+		s.aloneSince = time.Time{}
+	} else if s.aloneSince.IsZero() {
+		s.aloneSince = time.Now()
+	}
+	mayElect := hasMajority && !slices.ContainsFunc(voters, func(v PeerStatus) bool { return v.Leads })
+	return Contact{
+		CutOff:  alone && time.Since(s.aloneSince) >= cutOffAfter,
+		LeftOut: !hasLeader && !mayElect,
+		Stalled: hasMajority && !commitsInTime(voters, majority),
+	}
+}
+
+// commitsInTime reports whether the disks of the leader and of a majority store an entry before its callers give up.
+func commitsInTime(voters []PeerStatus, majority int) bool {
+	quick := 0
+	for _, v := range voters {
+		if !v.Writes.Stalled() {
+			quick++
+		} else if v.Leads {
+			return false
+		}
+	}
+	return quick >= majority
+}
