@@ -21,6 +21,7 @@ type replica struct {
 	trustDomain string
 	noCluster   *fsm.State // as long as the node belongs to no cluster
 	stopsSoon   atomic.Bool
+	readiness   func() (bool, string) // Config.Ready
 
 	// For cluster_level.go:
 	cluster     ClusterBackend
@@ -44,6 +45,9 @@ func (r *replica) settings() *fsmpb.Settings { return r.state().Settings }
 func (r *replica) ready() (ok bool, why string) {
 	if r.stopsSoon.Load() {
 		return false, "stopping"
+	}
+	if r.readiness != nil {
+		return r.readiness()
 	}
 	return r.Healthy()
 }

@@ -41,6 +41,8 @@ type Config struct {
 	Traced func(method, answer, parent string, began time.Time)
 	// BackupsReported, if not nil, gets the reports of backup services.
 	BackupsReported func(spiffeID string, every time.Duration, failing bool)
+	// Ready, if not nil, answers load balancers' health checks instead of Backend.Healthy.
+	Ready func() (ok bool, why string)
 }
 
 // Server is the API of a node.
@@ -86,7 +88,7 @@ func New(c Config) (*Server, error) {
 	}
 	r := &replica{
 		Backend: c.Backend, trustDomain: c.TrustDomain, cluster: c.Cluster, surveying: make(chan struct{}, 1), autoUpgrade: c.AutoUpgrade,
-		noCluster: &fsm.State{TrustDomain: c.TrustDomain, Settings: settings.Effective(&fsmpb.Settings{})},
+		noCluster: &fsm.State{TrustDomain: c.TrustDomain, Settings: settings.Effective(&fsmpb.Settings{})}, readiness: c.Ready,
 	}
 	s := &Server{stopping: make(chan struct{})}
 	scans := ratelimit.NewScanner()

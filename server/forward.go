@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
+	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
 // nodePeers lets the replica call other nodes: a follower sends its accesses to the leader
@@ -38,6 +39,8 @@ func (f nodePeers) Status(ctx context.Context, id, addr string) (node.PeerStatus
 	s := node.PeerStatus{
 		ID: status.GetId(), Time: status.GetNodeTime(), Applied: status.GetApplied(), LastIndex: status.GetLastIndex(),
 		MarkIndex: status.GetMark(), MarkTerm: status.GetMarkTerm(), CatchingUp: status.GetCatchingUp(), FreeBytes: status.DiskFreeBytes,
+		Leads: status.GetRole() == "leader", RaftIsDown: status.RaftIsDown(),
+		Writes: raftlog.WriteTimes{Latest: time.Duration(status.GetLatestWrite()), Slow: time.Duration(status.GetSlowWrite())},
 	}
 	for _, m := range status.GetMembers() {
 		s.Members = append(s.Members, &fsmpb.Server{Id: m.GetId(), Address: m.GetAddress(), Voter: m.GetVoter()})

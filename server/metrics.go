@@ -83,6 +83,16 @@ func (m metrics) addRaft(n *node.Node) {
 	m.gauge("snapshot_seconds", "How long the last snapshot took.", func() float64 { return n.Counts().Snapshot.Seconds() })
 }
 
+// newLogWriteHistogram returns node.Config.OnLogWrite.
+func newLogWriteHistogram(r prometheus.Registerer) func(time.Duration) {
+	seconds := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Namespace: "hexrd", Name: "raft_log_write_seconds", Help: "Time to write and sync entries, a term or a vote.",
+		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15),
+	})
+	r.MustRegister(seconds)
+	return func(took time.Duration) { seconds.Observe(took.Seconds()) }
+}
+
 // addState adds what is in the replicated state, and so the same on all nodes.
 func (m metrics) addState(state func() *fsm.State) {
 	count := func(name, help string, value func(*fsm.State) uint64) {

@@ -189,7 +189,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export,
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
-		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log,
+		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log, OnLogWrite: newLogWriteHistogram(s.registry),
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
 		Refuse: s.disk.refuse, OnStep: s.start.enter, SpareBytes: func() int64 { return spareBytes(diskSpace(s.cfg.DataDir)) },
 		FreeBytes: func() uint64 { free, _ := diskSpace(s.cfg.DataDir); return free },
@@ -248,7 +248,7 @@ func (s *Server) answer() (err error) {
 		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: s.memberService,
 		Release: keyring.Release{Keys: s.keys, RecordFor: s.accesses().recordFor}, Reseal: reseal, Signing: signing,
 	}
-	callers := api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry, BackupsReported: s.status.backups.note}
+	callers := api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry, BackupsReported: s.status.backups.note, Ready: s.status.ready}
 	if s.cfg.AutoUpgrade {
 		callers.AutoUpgrade = s.keyring.Record
 	}

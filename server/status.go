@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -36,7 +37,14 @@ type status struct {
 }
 
 // Healthy reports whether this node answers callers, and if not, why.
-func (s *status) Healthy() (ok bool, why string) {
+func (s *status) Healthy() (ok bool, why string) { return s.health(true) }
+
+// ready is Healthy for load balancers. It holds during an election, which would otherwise take all nodes out at once.
+func (s *status) ready() (ok bool, why string) {
+	return s.health(s.node.Contact().LeftOut || !s.node.CaughtUp())
+}
+
+func (s *status) health(needsLeader bool) (ok bool, why string) {
 	if err := s.node.Err(); err != nil {
 		return false, "failed"
 	}
@@ -47,13 +55,16 @@ func (s *status) Healthy() (ok bool, why string) {
 	switch empty := s.node.Store().State().TrustDomain == ""; {
 	case leader == "" && empty:
 		return false, "no leader has reached this node yet: if that lasts, check its --advertise and the firewall"
-	case leader == "":
+	case leader == "" && needsLeader:
 		return false, "no leader"
 	case empty:
 		return false, "waiting for the cluster's state"
 	}
 	if !s.members.Votes() {
 		return false, "not a member yet"
+	}
+	if s.node.Contact().CutOff {
+		return false, "it cannot reach any other voter: check its outgoing connections and DNS"
 	}
 	if !s.node.CaughtUp() {
 		return false, "catching up with the leader"
@@ -93,7 +104,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: unlessNever(store.State().LastBackup), Epoch: store.State().EpochName(),
 		LastArchive: unlessNever(store.State().ArchivedAt), RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
-		DiskMissingBytes: missingSpace(s.forNodes(""), store.Size()),
+		DiskMissingBytes: missingSpace(s.forNodes(""), store.Size()), SlowWrite: unlessZero(st.Writes.Slow), DisksStalled: s.node.Contact().Stalled,
 	}
 }
 
@@ -115,6 +126,13 @@ func unlessNever(unixNano int64) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(0, unixNano))
 }
 
+func unlessZero(d time.Duration) *durationpb.Duration {
+	if d == 0 {
+		return nil
+	}
+	return durationpb.New(d)
+}
+
 // forNodes answers another node, and tells it its own mark.
 func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 	st, store := s.node.Status(), s.node.Store()
@@ -124,7 +142,7 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(), Certificates: s.certificates(),
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
-		BackupReports: s.backups.known(), StoreBytes: store.Size(),
+		BackupReports: s.backups.known(), StoreBytes: store.Size(), LatestWrite: int64(st.Writes.Latest), SlowWrite: int64(st.Writes.Slow),
 	}
 	if free, total := diskSpace(s.disk.dir); total > 0 {
 		resp.DiskFreeBytes = &free
@@ -192,6 +210,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
 			m.DiskMissingBytes = missingSpace(a.Value, largestStore)
+			m.SlowWrite = unlessZero(time.Duration(a.Value.GetSlowWrite()))
 			m.CertificateLacksAddress = a.Value.GetCertificateLacksAddress()
 			m.CatchingUp = standing.Of(a.Value, a.Err) != standing.Current
 			if a.Member.GetVoter() && !m.CatchingUp {

@@ -639,6 +639,8 @@ type StatusResponse struct {
 	CertificateLacksAddress bool                     `protobuf:"varint,48,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"`                                          // as in hexr.v1.Member
 	DiskFreeBytes           *uint64                  `protobuf:"varint,49,opt,name=disk_free_bytes,json=diskFreeBytes,proto3,oneof" json:"disk_free_bytes,omitempty"`                                                                  // unset: unknown, as with nodes up to 0.4.0
 	StoreBytes              uint64                   `protobuf:"varint,50,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`                                                                                   // about the size of a snapshot
+	LatestWrite             int64                    `protobuf:"varint,51,opt,name=latest_write,json=latestWrite,proto3" json:"latest_write,omitempty"`                                                                                // nanoseconds, as in raftlog.WriteTimes; 0 for nodes up to 0.7.0
+	SlowWrite               int64                    `protobuf:"varint,52,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                                                                      // likewise
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -816,6 +818,20 @@ func (x *StatusResponse) GetDiskFreeBytes() uint64 {
 func (x *StatusResponse) GetStoreBytes() uint64 {
 	if x != nil {
 		return x.StoreBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetLatestWrite() int64 {
+	if x != nil {
+		return x.LatestWrite
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetSlowWrite() int64 {
+	if x != nil {
+		return x.SlowWrite
 	}
 	return 0
 }
@@ -1608,7 +1624,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\xe5\a\n" +
+	"\rStatusRequest\"\xa7\b\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1634,7 +1650,10 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x19certificate_lacks_address\x180 \x01(\bR\x17certificateLacksAddress\x12+\n" +
 	"\x0fdisk_free_bytes\x181 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12\x1f\n" +
 	"\vstore_bytes\x182 \x01(\x04R\n" +
-	"storeBytes\x1aZ\n" +
+	"storeBytes\x12!\n" +
+	"\flatest_write\x183 \x01(\x03R\vlatestWrite\x12\x1d\n" +
+	"\n" +
+	"slow_write\x184 \x01(\x03R\tslowWrite\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\x1a_\n" +

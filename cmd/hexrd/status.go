@@ -55,7 +55,8 @@ func newStatusCommand() *cobra.Command {
 also see the state of each node. This works without a quorum. With -o json, the output covers only
 the node that answers; use "hexrd members" for the others.
 
-The exit code is 6 if there is no quorum or the cluster is not initialized. With other warnings it is 0.`
+The exit code is 6 if there is no quorum, its disks are too slow for any read, or the cluster is not
+initialized. With other warnings it is 0.`
 	return cmd
 }
 

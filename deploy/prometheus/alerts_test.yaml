@@ -173,3 +173,32 @@ tests:
             exp_annotations:
               summary: The disk of 15 days left will be full within two weeks.
               description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in deploy/README.md.
+  - name: a disk is slow if it always is, or if it keeps stalling
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_raft_log_write_seconds_count{job="idle and slow"}', values: 0+2x10}
+      - {series: 'hexrd_raft_log_write_seconds_sum{job="idle and slow"}', values: 0+8x10}
+      - {series: 'hexrd_raft_log_write_seconds_count{job="stalls"}', values: 0+6006x10}
+      - {series: 'hexrd_raft_log_write_seconds_sum{job="stalls"}', values: 0+30x10}
+      - {series: 'hexrd_raft_log_write_seconds_bucket{job="stalls", le="0.256"}', values: 0+6000x10}
+      - {series: 'hexrd_raft_log_write_seconds_count{job="busy"}', values: 0+30001x10}
+      - {series: 'hexrd_raft_log_write_seconds_sum{job="busy"}', values: 0+55x10}
+      - {series: 'hexrd_raft_log_write_seconds_bucket{job="busy", le="0.256"}', values: 0+30000x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: 'count by (job) (ALERTS{alertname="HexrdDiskSlow", alertstate="firing"})'
+        exp_samples: [{labels: '{job="idle and slow"}', value: 1}, {labels: '{job="stalls"}', value: 1}]
+  - name: slow and timed-out calls alert, but watches and one election do not
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_api_calls_total{job="stalled", method="/hexr.v1.Vault/Get", answer="OUTCOME_UNKNOWN"}', values: 0+20x10}
+      - {series: 'hexrd_api_call_seconds_bucket{job="stalled", method="/hexr.v1.Vault/Get", le="2.048"}', values: 0x10}
+      - {series: 'hexrd_api_call_seconds_bucket{job="stalled", method="/hexr.v1.Vault/Get", le="+Inf"}', values: 0+20x10}
+      - {series: 'hexrd_api_calls_total{job="healthy", method="/hexr.v1.Vault/Get", answer="OK"}', values: 0+20x10}
+      - {series: 'hexrd_api_calls_total{job="healthy", method="/hexr.v1.Vault/Get", answer="NO_LEADER"}', values: 0x4 50x5}
+      - {series: 'hexrd_api_call_seconds_bucket{job="healthy", method="/hexr.v1.Vault/Watch", le="2.048"}', values: 0x10}
+      - {series: 'hexrd_api_call_seconds_bucket{job="healthy", method="/hexr.v1.Vault/Watch", le="+Inf"}', values: 0+20x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: 'count by (job) (ALERTS{alertname=~"HexrdCalls.*", alertstate="firing"})'
+        exp_samples: [{labels: '{job="stalled"}', value: 2}]

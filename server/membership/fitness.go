@@ -21,8 +21,8 @@ const (
 
 // unfit returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
 //
-// A server must store a new entry within a leader's lease. It answers no heartbeat while it syncs, so a leader that needed a slower
-// one would step down at every write.
+// A server must store a new entry within a leader's lease. Every call would wait for a slower one. And up to 0.7.0, a server answers no
+// heartbeat while it syncs, so a leader that needed it would step down at every write.
 func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
 	why := map[string]string{}
 	unproven := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })

@@ -37,7 +37,7 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 		if leaderless++; leader != "" {
 			leaderless = 0
 		} else if leaderless == warnLooks {
-			s.Logger.Warn("no leader has contacted this node; if the other nodes are running, "+
+			s.Logger.Warn("no leader has contacted this node; if the other nodes are running and `hexrd status` names no slow disk, "+
 				"check --advertise, the firewall, that no certificate has expired, and that all nodes have the same trust bundle", "advertise", s.Address)
 		}
 		hasLeader := leader != "" && m.hasCaughtUp() // raft does not miss its leader while a new disk catches up

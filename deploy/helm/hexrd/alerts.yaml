@@ -35,6 +35,35 @@ groups:
           summary: "{{ $labels.instance }} is lagging behind the cluster."
           description: Its disk or network is too slow, or it keeps receiving snapshots without catching up.
 
+      - alert: HexrdDiskSlow
+        # A disk that stalls can have a low mean, because many quick writes fit between its stalls.
+        expr: |
+          rate(hexrd_raft_log_write_seconds_sum[2m]) / rate(hexrd_raft_log_write_seconds_count[2m]) > 0.1
+            or increase(hexrd_raft_log_write_seconds_count[2m]) - ignoring (le) increase(hexrd_raft_log_write_seconds_bucket{le="0.256"}[2m]) > 6
+        for: 3m
+        labels: {severity: ticket}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is slow.
+          description: Check whether its volume is throttled or failing. Repair it before you restart another node, or every call will wait for it.
+
+      - alert: HexrdCallsSlow
+        expr: histogram_quantile(0.9, sum by (job, instance, le) (rate(hexrd_api_call_seconds_bucket{method=~".*Vault/(Get|BatchGet|List|Put|Use)"}[2m]))) > 0.5
+        for: 3m
+        labels: {severity: ticket}
+        annotations:
+          summary: More than a tenth of the calls at {{ $labels.instance }} take over half a second.
+          description: "`hexrd status` names slow disks. If it names none, check the nodes' processors and the network between them."
+
+      - alert: HexrdCallsTimeOut # nodes can have a leader, and still commit too slowly for any caller
+        expr: |
+          sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)", answer=~"UNKNOWN_OUTCOME|DEADLINE|NO_LEADER"}[2m]))
+            / sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)"}[2m])) > 0.1
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: More than a tenth of the calls time out.
+          description: "`hexrd status` names the nodes that are slow, behind or unreachable."
+
       - alert: HexrdConnectionsFull
         expr: hexrd_connections / hexrd_connections_max > 0.9
         for: 10m

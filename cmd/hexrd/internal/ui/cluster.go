@@ -228,6 +228,8 @@ func (c *clusterView) Headline() string {
 	switch {
 	case q.TooFewVoters():
 		return fmt.Sprintf("No quorum: %d of %d %s answer. Reads and writes resume once %d do.", q.Answering, q.Voters, voters, q.Majority())
+	case q.Stalled:
+		return "The disks that the quorum needs are too slow. Reads and writes resume once they recover."
 	case q.Leader == "":
 		return fmt.Sprintf("No leader; waiting for an election, which needs a majority of the voters. %d of %d nodes answer.", c.Up, len(c.Nodes))
 	case len(c.Nodes) == 1:

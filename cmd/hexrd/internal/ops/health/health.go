@@ -15,12 +15,13 @@ type Verdict struct {
 	Voters    uint32 // 0: unknown
 	Answering uint32 // how many of the voters answer
 	Behind    uint32 // how many of those are catching up or stuck
+	Stalled   bool   // the disks that a commit needs are too slow for any read
 }
 
 // Of judges a cluster by one node's status and the list of members. m is nil if the caller has no such list: only
 // operators and auditors may ask for it.
 func Of(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) Verdict {
-	v := Verdict{Leader: s.GetLeader(), Voters: m.GetVoters()}
+	v := Verdict{Leader: s.GetLeader(), Voters: m.GetVoters(), Stalled: s.GetDisksStalled()}
 	for _, n := range m.GetMembers() {
 		if v.Leader == "" && n.GetState() == "leader" { // the node that gave its status may be cut off from the leader
 			v.Leader = n.GetId()
@@ -41,9 +42,9 @@ func (v Verdict) Majority() uint32 { return v.Voters/2 + 1 }
 // TooFewVoters reports whether fewer than a majority are known to answer.
 func (v Verdict) TooFewVoters() bool { return v.Voters > 0 && v.Answering < v.Majority() }
 
-// HasQuorum reports whether there is a leader and a majority of the voters answers. A leader takes a moment to notice
-// that it is alone, so having one is enough only if the voters are unknown.
-func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() }
+// HasQuorum reports whether there is a leader, and a majority of the voters answers and can commit. A leader takes a moment to
+// notice that it is alone, so having one is enough only if the voters are unknown.
+func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() && !v.Stalled }
 
 // MayStall reports whether the quorum depends on a voter that is behind.
 func (v Verdict) MayStall() bool { return v.Behind > 0 && v.Answering-v.Behind < v.Majority() }
@@ -57,15 +58,20 @@ type Details struct {
 // Problems returns what an operator has to look at, the worst first.
 func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details) []string {
 	var found []string
-	quorum := Of(s, m).HasQuorum()
+	verdict := Of(s, m)
+	quorum := verdict.HasQuorum()
 	switch {
+	case verdict.TooFewVoters():
+		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
+	case verdict.Stalled:
+		found = append(found, "the disks that the quorum needs are too slow, so no secret can be read: reads resume once a write takes less than 3 s")
 	case m == nil && !quorum:
 		found = append(found, s.GetNode()+" has no leader, so it cannot serve reads: run `hexrd status` as an operator to see why")
 	case !quorum:
-		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
+		found = append(found, "no leader, so no secret can be read. A majority of the voters answers: if they elect none within a minute, read their logs")
 	case s.GetLeader() == "":
 		found = append(found, s.GetNode()+" has no contact with the leader: if this persists, check its --advertise and the firewall")
-	case Of(s, m).MayStall():
+	case verdict.MayStall():
 		found = append(found, "the quorum depends on a voter that is behind, so reads may fail until it catches up")
 	}
 	if s.GetWarning() != "" {
@@ -87,6 +93,7 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 			found = append(found, n.GetId()+" is behind the leader, so it can't make up for a failed node: if its lag does not shrink, check its log, disk and network")
 		}
 	}
+	found = append(found, slowDisks(s, m)...)
 	found = append(found, diskProblems(s, m)...)
 	found = append(found, certificateProblems(s, m)...)
 	if quorum && m != nil && !more.Dev { // without a quorum this node may have missed backups, and without m their schedule is unknown
