@@ -70,7 +70,7 @@ func (w *writeTimer) measure(write func() error) error {
 	w.record(took)
 	if took >= slowWrite && w.times().Slow > 0 {
 		w.warning.Do(func() {
-			w.log.Warn("writes to the raft log are slow; check whether the data disk is throttled or failing", "took", took.Round(time.Millisecond))
+			w.log.Warn("writes to the raft log are slow; check whether the data disk is throttled or failing", "took", took.Round(time.Millisecond).String())
 		})
 	}
 	return err
