@@ -54,7 +54,7 @@ ifeq ($(shell uname),Darwin)
 # The default is too long for the paths of unix sockets.
 export TMPDIR := /private/tmp
 # These use Linux's namespaces, FUSE and timers.
-LINUX_ONLY := $(addprefix %/,jepsen $(addprefix jepsen/,arena campaign lazyfs nemesis network report workload) test/bench/tables)
+LINUX_ONLY := $(addprefix %/,jepsen $(addprefix jepsen/,arena campaign internal/availability lazyfs nemesis network report workload) test/bench/tables)
 endif
 # The packages whose tests start clusters or fill a store, the slow ones first, and all others.
 CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster[] ]|^[^ ]*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
@@ -345,6 +345,10 @@ jepsen: ## Run real nodes under faults, for TIME (30m), from SEED, with further 
 .PHONY: jepsen-short
 jepsen-short: ## Run real nodes under faults for a minute or two
 	$(BOUND) $(JEPSEN) -out jepsen-out/short -runs 2 -run 20s $(FLAGS)
+
+.PHONY: jepsen-availability
+jepsen-availability: ## Hold one fault at a time for 45 s, in all or some CASES: the cluster must serve meanwhile (as root)
+	$(JEPSEN) -out jepsen-out/availability -availability '$(or $(CASES),*)' $(FLAGS)
 
 .PHONY: jepsen-upgrade
 jepsen-upgrade: ## Run real nodes under faults while they are upgraded from the commit FROM

@@ -52,13 +52,15 @@ func parse(args []string) (campaign.Config, error) {
 	f.BoolVar(&c.Keep, "keep", false, "keep logs and directories of the nodes, also where nothing was found")
 	faults := f.String("faults", "", "faults or classes, with commas: "+strings.Join(nemesis.Names(), " ")+" none (default: a mix of the seed)")
 	workloads := f.String("workloads", "", "workloads, with commas (default: all)")
+	cases := f.String("availability", "", "run these cases of the availability campaign instead: names or patterns such as '*', with commas")
+	f.IntVar(&c.Parallel, "parallel", 5, "with -availability: how many cases run at once")
 	if err := f.Parse(args); err != nil {
 		return c, err
 	}
 	if f.NArg() > 0 {
 		return c, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
-	c.Faults, c.Workloads = list(*faults), list(*workloads)
+	c.Faults, c.Workloads, c.Availability = list(*faults), list(*workloads), list(*cases)
 	return c, nil
 }
 

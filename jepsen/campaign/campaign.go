@@ -35,6 +35,9 @@ func Run(ctx context.Context, c Config) error {
 			return err
 		}
 	}
+	if len(c.Availability) > 0 {
+		return c.availability(ctx)
+	}
 	end := time.Now().Add(c.Time)
 	var done []*report.Run
 	var found error
@@ -60,14 +63,17 @@ func Run(ctx context.Context, c Config) error {
 // one executes a run, and prints its result.
 func (c *Config) one(ctx context.Context, number int) (*report.Run, error) {
 	r := &run{c: c, plan: c.plan(number), dir: filepath.Join(c.Out, fmt.Sprintf("run-%d-%d", c.Seed, number))}
-	if err := os.RemoveAll(r.dir); err != nil { // left by an earlier run with the same number
-		return nil, err
-	}
+	r.title, r.replay = r.plan.String(), c.replay(number)
 	c.say("run %d: %s", number, r.plan)
-	out, err := r.execute(ctx)
+	out, err := r.execute(ctx, r.live)
 	if err != nil {
 		return nil, err
 	}
+	return out, c.conclude(r, out)
+}
+
+// conclude prints a run's result, and removes its nodes' directories unless they are needed.
+func (c *Config) conclude(r *run, out *report.Run) error {
 	f := out.Figures
 	c.say("  %d operations in %s, %d decided, %d rows, %d events, longest gap %s",
 		f.Operations, f.Took.Round(time.Second), f.Decided, f.Rows, len(out.Events), f.Gap.Round(10*time.Millisecond))
@@ -75,10 +81,10 @@ func (c *Config) one(ctx context.Context, number int) (*report.Run, error) {
 		c.say("  left out: %s", left)
 	}
 	if out.OK() && !c.Keep {
-		return out, r.tidy()
+		return r.tidy()
 	}
 	if out.OK() {
-		return out, nil
+		return nil
 	}
 	for _, res := range out.Results {
 		for _, p := range res.Problems {
@@ -86,7 +92,7 @@ func (c *Config) one(ctx context.Context, number int) (*report.Run, error) {
 		}
 	}
 	c.say("  FOUND: %s has the history, the logs and the directories of the nodes; again: %s", r.dir, out.Replay)
-	return out, nil
+	return nil
 }
 
 // tidy removes the nodes' directories and keeps the report and the history.
@@ -96,7 +102,19 @@ func (r *run) tidy() error {
 
 // replay is the command that does a run again. Of a flag that is given twice, the last one counts.
 func (c *Config) replay(number int) string {
-	return fmt.Sprintf("%s -seed %d -from %d -runs 1", strings.Join(append([]string{"go run ./jepsen"}, c.Args...), " "), c.Seed, number)
+	return fmt.Sprintf("%s -seed %d -from %d -runs 1", c.command(), c.Seed, number)
+}
+
+// command is the campaign's command line, for a shell.
+func (c *Config) command() string {
+	words := []string{"go run ./jepsen"}
+	for _, arg := range c.Args {
+		if strings.ContainsAny(arg, "*?[") {
+			arg = "'" + arg + "'"
+		}
+		words = append(words, arg)
+	}
+	return strings.Join(words, " ")
 }
 
 func (c *Config) say(format string, args ...any) {

@@ -86,6 +86,18 @@ func TestRunOnLoopback(t *testing.T) {
 	}
 }
 
+func TestAvailabilityContinuesAfterAFailure(t *testing.T) {
+	var said bytes.Buffer
+	out := t.TempDir()
+	err := Run(t.Context(), Config{
+		Out: out, Program: filepath.Join(out, "missing"), RunTime: time.Second, From: 1, Loopback: true,
+		Availability: []string{"*-kill"}, Progress: &said,
+	})
+	if err == nil || errors.Is(err, ErrFound) || strings.Count(said.String(), "could not run") != 2 {
+		t.Errorf("%v\n%s", err, said.String())
+	}
+}
+
 // TestInterrupted checks that an interrupted run reports no violation.
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())

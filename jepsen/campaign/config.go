@@ -32,6 +32,11 @@ type Config struct {
 	Keep      bool     // keep the nodes' directories even after a run that found nothing
 	Args      []string // of the command line, for the command that replays a run
 	Progress  io.Writer
+
+	// Availability selects cases of the availability campaign, by name or shell pattern. They replace the random runs, and
+	// determine their own nodes, faults, workloads and duration.
+	Availability []string
+	Parallel     int // how many of those cases run at once; 0: one
 }
 
 // Validate says what is wrong.
@@ -47,6 +52,8 @@ func (c *Config) Validate() error {
 		return errors.New("-svid-ttl must be positive")
 	case c.Old == "" && nemesis.Want(c.Faults, nemesis.Upgrade):
 		return errors.New("-faults upgrade needs an earlier version: use -old BINARY")
+	case c.Old != "" && len(c.Availability) > 0:
+		return errors.New("-availability upgrades no node: leave out -old")
 	case c.From < 1:
 		return errors.New("-from begins with 1")
 	}

@@ -24,9 +24,11 @@ const collectLimit = 2 * time.Minute
 
 // run is one run of a campaign.
 type run struct {
-	c    *Config
-	plan Plan
-	dir  string // of the report, the history and the nodes
+	c      *Config
+	plan   Plan
+	dir    string // of the report, the history and the nodes
+	title  string
+	replay string // the command that repeats the run
 
 	network  *network.Network
 	disks    *nemesis.Disks
@@ -41,7 +43,10 @@ type run struct {
 
 // execute performs the run and returns its report. Violations are in the report; an error means that the run could not
 // be carried out.
-func (r *run) execute(ctx context.Context) (*report.Run, error) {
+func (r *run) execute(ctx context.Context, live func(context.Context) error) (*report.Run, error) {
+	if err := os.RemoveAll(r.dir); err != nil { // left by an earlier run of the same name
+		return nil, err
+	}
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -50,7 +55,7 @@ func (r *run) execute(ctx context.Context) (*report.Run, error) {
 		return nil, err
 	}
 	r.timeline = &nemesis.Timeline{Now: r.recorder.Now}
-	err = errors.Join(r.live(ctx), r.close())
+	err = errors.Join(live(ctx), r.close())
 	ops, closeErr := r.recorder.Close()
 	r.ops = ops
 	if err = errors.Join(err, closeErr); err != nil {
@@ -64,13 +69,13 @@ func (r *run) live(ctx context.Context) error {
 	if err := r.open(ctx); err != nil {
 		return err
 	}
-	target := &nemesis.Target{Cluster: r.cluster, Network: r.network, Disks: r.disks, Timeline: r.timeline}
+	target := r.target()
 	faults, left, err := nemesis.Choose(target, r.plan.Faults)
 	if err != nil {
 		return err
 	}
 	r.left = append(r.left, left...)
-	stop, err := r.begin(ctx)
+	stop, err := r.begin(ctx, (*workload.Load).Prepare)
 	if err != nil {
 		return err
 	}
@@ -83,6 +88,15 @@ func (r *run) live(ctx context.Context) error {
 	violations := nemesis.Run(load, target, faults, r.plan.runSeed)
 	<-load.Done()
 	r.promises(violations)
+	return r.finish(ctx, stop)
+}
+
+func (r *run) target() *nemesis.Target {
+	return &nemesis.Target{Cluster: r.cluster, Network: r.network, Disks: r.disks, Timeline: r.timeline}
+}
+
+// finish heals the cluster, stops the load, and checks the history.
+func (r *run) finish(ctx context.Context, stop func()) error {
 	if ctx.Err() != nil {
 		stop()
 		return ctx.Err()
@@ -146,11 +160,11 @@ func snapshots(slowDisks bool) []string {
 }
 
 // begin starts the load, and returns a function that stops it.
-func (r *run) begin(ctx context.Context) (func(), error) {
+func (r *run) begin(ctx context.Context, prepare func(*workload.Load, context.Context) error) (func(), error) {
 	r.load = &workload.Load{
 		Cluster: r.cluster, Recorder: r.recorder, Seed: r.plan.runSeed, Names: r.plan.Workloads, Python: r.c.Python,
 	}
-	if err := r.load.Prepare(ctx); err != nil {
+	if err := prepare(r.load, ctx); err != nil {
 		return nil, err
 	}
 	r.left = append(r.left, r.load.Left...)
@@ -266,7 +280,7 @@ func (r *run) close() error {
 
 func (r *run) report() (*report.Run, error) {
 	out := &report.Run{
-		Number: r.plan.Number, Seed: r.plan.Seed, Title: r.plan.String(), Begun: r.recorder.Begun(), Left: r.left, Replay: r.c.replay(r.plan.Number),
+		Number: r.plan.Number, Seed: r.plan.Seed, Title: r.title, Begun: r.recorder.Begun(), Left: r.left, Replay: r.replay,
 		Results: r.results, Events: r.timeline.Events(), Ops: r.ops,
 	}
 	return out, out.Write(filepath.Join(r.dir, "report.html"))

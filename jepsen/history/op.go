@@ -44,6 +44,9 @@ const (
 // LastWorker is the worker number of the final reads, which are made after all faults have ended.
 const LastWorker = 999
 
+// NewClientWorker is the worker number of the calls that each come from a new client.
+const NewClientWorker = 998
+
 // Op is one call of a client. Times are since the run began.
 type Op struct {
 	ID       int     `json:"id"`

@@ -3,6 +3,7 @@ package lazyfs
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"strconv"
@@ -18,7 +19,10 @@ import (
 
 // Faults of a disk; the zero value has none.
 type Faults struct {
-	Delay time.Duration // of every write and sync
+	Delay     time.Duration // of every write and sync
+	SyncDelay time.Duration // of every sync, on top of Delay
+	// HungReads is a suffix of file names. Reads of those files wait until the faults change, unless the kernel has cached the data.
+	HungReads string
 	// The shares of the writes, syncs and reads that fail, 0 to 1.
 	WriteErrors, SyncErrors, ReadErrors float64
 	Errno                               syscall.Errno // that they fail with; 0: EIO
@@ -35,6 +39,9 @@ func (f Faults) Validate() error {
 		if !(share >= 0 && share <= 1) {
 			return fmt.Errorf("lazyfs: a share of %v: use 0 to 1", share)
 		}
+	}
+	if f.SyncDelay < 0 {
+		return fmt.Errorf("lazyfs: a delay of %s for syncs: use 0 or more", f.SyncDelay)
 	}
 	if f.Delay < 0 || f.Room < 0 {
 		return fmt.Errorf("lazyfs: a delay of %s, and room for %d bytes: use 0 or more", f.Delay, f.Room)
@@ -117,14 +124,26 @@ func (g *gate) free() (int64, bool) {
 // lookInterval is how often a delayed call checks whether its caller is being killed.
 const lookInterval = 20 * time.Millisecond
 
-// wait delays a call. It returns EINTR if the caller is being killed, so that the kill does not wait for the delay. It
-// ignores other signals, as real disk I/O does: the Go runtime sends them all the time.
-func (g *gate) wait(ctx context.Context) syscall.Errno {
-	f, changed := g.now()
-	if f.Delay == 0 {
+func writeDelay(f Faults) time.Duration { return f.Delay }
+func syncDelay(f Faults) time.Duration  { return f.Delay + f.SyncDelay }
+
+func readDelay(file string) func(Faults) time.Duration {
+	return func(f Faults) time.Duration {
+		if f.HungReads != "" && strings.HasSuffix(file, f.HungReads) {
+			return math.MaxInt64
+		}
 		return 0
 	}
-	over := time.NewTimer(f.Delay)
+}
+
+// wait delays a call. It returns EINTR if the caller is being killed, so that the kill does not wait for the delay. It
+// ignores other signals, as real disk I/O does: the Go runtime sends them all the time.
+func (g *gate) wait(ctx context.Context, delay func(Faults) time.Duration) syscall.Errno {
+	f, changed := g.now()
+	if delay(f) == 0 {
+		return 0
+	}
+	over := time.NewTimer(delay(f))
 	defer over.Stop()
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()

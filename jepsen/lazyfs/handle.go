@@ -61,7 +61,10 @@ func (h *handle) size() int64 {
 	return info.Size()
 }
 
-func (h *handle) Read(_ context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+func (h *handle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	if errno := h.f.gate.wait(ctx, readDelay(h.file.Name())); errno != 0 {
+		return nil, errno
+	}
 	if errno := h.f.gate.fails(reads); errno != 0 {
 		return nil, errno
 	}
@@ -73,7 +76,7 @@ func (h *handle) Read(_ context.Context, dest []byte, off int64) (fuse.ReadResul
 }
 
 func (h *handle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
-	if errno := h.f.gate.wait(ctx); errno != 0 {
+	if errno := h.f.gate.wait(ctx, writeDelay); errno != 0 {
 		return 0, errno
 	}
 	if errno := h.f.gate.fails(writes); errno != 0 {
@@ -107,7 +110,7 @@ func (h *handle) Allocate(ctx context.Context, off, size uint64, mode uint32) sy
 	if mode&^keepSize != 0 {
 		return syscall.EOPNOTSUPP
 	}
-	if errno := h.f.gate.wait(ctx); errno != 0 {
+	if errno := h.f.gate.wait(ctx, writeDelay); errno != 0 {
 		return errno
 	}
 	if errno := h.f.gate.fails(writes); errno != 0 {
@@ -123,7 +126,7 @@ func (h *handle) Allocate(ctx context.Context, off, size uint64, mode uint32) sy
 // Fsync makes durable, when it ends, what was written before it began.
 func (h *handle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	mark := h.c.mark()
-	if errno := h.f.gate.wait(ctx); errno != 0 {
+	if errno := h.f.gate.wait(ctx, syncDelay); errno != 0 {
 		return errno
 	}
 	if errno := h.f.gate.fails(syncs); errno != 0 {

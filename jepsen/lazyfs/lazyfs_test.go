@@ -355,6 +355,36 @@ func TestFull(t *testing.T) {
 	d.must(os.Mkdir(d.path("dir"), 0o700))
 }
 
+func TestSlowSyncs(t *testing.T) {
+	d := mount(t, 1)
+	d.must(d.Set(lazyfs.Faults{SyncDelay: time.Hour}))
+	d.write("f", "writes pass", false)
+	const delay = 50 * time.Millisecond
+	d.must(d.Set(lazyfs.Faults{SyncDelay: delay}))
+	begin := time.Now()
+	d.write("f", "x", true)
+	if took := time.Since(begin); took < 2*delay {
+		t.Errorf("the syncs of a file and its directory took %s", took)
+	}
+}
+
+func TestHungReads(t *testing.T) {
+	d := mount(t, 1)
+	d.must(d.Set(lazyfs.Faults{HungReads: ".sst"}))
+	d.write("1.sst", "table", true)
+	d.write("1.wal", "log", true)
+	done := make(chan error, 1)
+	go func() { _, err := os.ReadFile(d.path("1.sst")); done <- err }()
+	d.holds("1.wal", "log")
+	select {
+	case err := <-done:
+		t.Fatalf("the read did not hang: %v", err)
+	case <-time.After(100 * time.Millisecond):
+	}
+	d.must(d.Set(lazyfs.Faults{}))
+	d.must(<-done)
+}
+
 func TestSlow(t *testing.T) {
 	d := mount(t, 1)
 	f, err := os.Create(d.path("f"))

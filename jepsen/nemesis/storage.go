@@ -47,6 +47,15 @@ func (d *Disks) of(id string) *lazyfs.Disk {
 	return d.disks[id]
 }
 
+// Set replaces the faults of a node's disk.
+func (d *Disks) Set(id string, f lazyfs.Faults) error {
+	disk := d.of(id)
+	if disk == nil {
+		return fmt.Errorf("%s has no disk of the suite", id)
+	}
+	return disk.Set(f)
+}
+
 // Heal ends the faults of all disks.
 func (d *Disks) Heal() error {
 	d.mu.Lock()
@@ -93,14 +102,10 @@ func storageFaults() []Fault {
 func sick(draw func(*rand.Rand) (detail string, _ lazyfs.Faults)) func(context.Context, *Target, *rand.Rand) (string, error) {
 	return func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		n := some(t, r, 1)[0]
-		disk := t.Disks.of(n.ID)
-		if disk == nil {
-			return n.ID, fmt.Errorf("%s has no disk of the suite", n.ID)
-		}
 		detail, faults := draw(r)
-		err := disk.Set(faults)
+		err := t.Disks.Set(n.ID, faults)
 		hold(ctx, r, ill)
-		return n.ID + " " + detail, errors.Join(err, disk.Set(lazyfs.Faults{}))
+		return n.ID + " " + detail, errors.Join(err, t.Disks.Set(n.ID, lazyfs.Faults{}))
 	}
 }
 

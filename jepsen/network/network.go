@@ -165,7 +165,7 @@ func (n *Network) pass(from *port, host byte, packet []byte) {
 	switch {
 	case to == nil:
 		return
-	case !limited:
+	case !limited, !rule.matches(packet):
 		_, _ = to.device.Write(packet)
 		return
 	}

@@ -145,6 +145,30 @@ func TestRouter(t *testing.T) {
 	}
 }
 
+func TestRuleForSomePackets(t *testing.T) {
+	n := open(t)
+	a, _ := greeter(t, n, "a")
+	for _, c := range []struct {
+		in, out Rule
+		passes  bool
+	}{
+		{in: Rule{Drop: true, ToPort: 7000}},
+		{out: Rule{Drop: true, ToPort: 7000}, passes: true},
+		{out: Rule{Drop: true, LargerThan: 1400}},
+		{in: Rule{Drop: true, LargerThan: 1400}, passes: true},
+	} {
+		n.Set(Outside, "a", c.in)
+		n.Set("a", Outside, c.out)
+		limit := 100 * time.Millisecond
+		if c.passes {
+			limit = time.Minute
+		}
+		if _, err := greeting(t.Context(), a, limit); (err == nil) != c.passes {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 // TestCloseLeavesNothing: devices of the outside go with the network.
 func TestCloseLeavesNothing(t *testing.T) {
 	n := open(t)

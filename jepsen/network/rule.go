@@ -1,6 +1,10 @@
 package network
 
-import "time"
+import (
+	"encoding/binary"
+	"syscall"
+	"time"
+)
 
 // Rule is what happens to packets from one node to another. The zero value lets
 // them pass.
@@ -10,6 +14,24 @@ type Rule struct {
 	Duplicate float64       // the part of packets that comes twice
 	Delay     time.Duration // of every packet
 	Jitter    time.Duration // up to so much more; packets overtake each other
+
+	ToPort     uint16 // limits the rule to TCP packets for this port; 0: no limit
+	LargerThan int    // limits the rule to packets of more bytes than this
+}
+
+// matches reports whether the rule applies to an IPv4 packet of at least 20 bytes.
+func (r Rule) matches(packet []byte) bool {
+	portMatches := r.ToPort == 0 || r.ToPort == destinationPort(packet)
+	return portMatches && len(packet) > r.LargerThan
+}
+
+// destinationPort returns 0 unless the packet is TCP.
+func destinationPort(packet []byte) uint16 {
+	protocol, headerSize := packet[9], 4*int(packet[0]&0x0f)
+	if protocol != syscall.IPPROTO_TCP || len(packet) < headerSize+4 {
+		return 0
+	}
+	return binary.BigEndian.Uint16(packet[headerSize+2:])
 }
 
 // fate decides what becomes of one packet. It returns a delay for each copy to deliver, and none if the packet is lost.

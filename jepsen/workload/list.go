@@ -22,25 +22,33 @@ type Listing struct {
 	Cluster *arena.Cluster
 	Pause   time.Duration
 
-	values atomic.Uint64
+	padding string // of its values
+	values  atomic.Uint64
 }
 
 // Run works until ctx ends.
 func (w *Listing) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
-		prefix := fmt.Sprintf("list/%d/", w.Session.recorder.Now()/listAge)
-		o := history.Op{Workload: "list", Worker: worker, Path: fmt.Sprintf("%s%d", prefix, r.IntN(listPaths))}
-		switch n := r.IntN(10); {
-		case n < 4:
-			o.Kind, o.Value = history.Put, fmt.Sprintf("l%d", w.values.Add(1))
-		case n < 6:
-			o.Kind = history.Delete
-		default:
-			o.Kind, o.Path = history.List, prefix
-		}
-		w.Session.Do(ctx, r, pick(r, w.Cluster.Members()), o)
-		rest(ctx, r, w.Pause)
+		w.step(ctx, w.Session, worker, r)
 	}
+}
+
+// prefix is the directory that is in use now.
+func (w *Listing) prefix() string { return fmt.Sprintf("list/%d/", w.Session.recorder.Now()/listAge) }
+
+func (w *Listing) step(ctx context.Context, s *Session, worker int, r *rand.Rand) {
+	prefix := w.prefix()
+	o := history.Op{Workload: "list", Worker: worker, Path: fmt.Sprintf("%s%d", prefix, r.IntN(listPaths))}
+	switch n := r.IntN(10); {
+	case n < 4:
+		o.Kind, o.Value = history.Put, fmt.Sprintf("l%d%s", w.values.Add(1), w.padding)
+	case n < 6:
+		o.Kind = history.Delete
+	default:
+		o.Kind, o.Path = history.List, prefix
+	}
+	s.Do(ctx, r, pick(r, w.Cluster.Members()), o)
+	rest(ctx, r, w.Pause)
 }
 
 // Last lists every directory once more, through every node.

@@ -32,6 +32,7 @@ type Session struct {
 	cluster  *arena.Cluster
 	recorder *history.Recorder
 	identity client.Config
+	only     *client.Client // makes all calls, whichever node they name; nil: none
 
 	mu    sync.Mutex
 	nodes map[string]*client.Client
@@ -67,6 +68,9 @@ func (s *Session) Close() error {
 	var errs []error
 	for _, c := range s.nodes {
 		errs = append(errs, c.Close())
+	}
+	if s.only != nil {
+		errs = append(errs, s.only.Close())
 	}
 	if s.all != nil {
 		errs = append(errs, s.all.Close())
@@ -130,7 +134,7 @@ type action func(context.Context, *client.Client, *history.Op) error
 
 // doWith is Do for an operation that needs its own action.
 func (s *Session) doWith(ctx context.Context, r *rand.Rand, node *arena.Node, o history.Op, act action) history.Op {
-	if node != nil {
+	if node != nil && s.only == nil {
 		o.Node = node.ID
 	}
 	c, err := s.clientFor(ctx, node)
@@ -144,6 +148,9 @@ func (s *Session) doWith(ctx context.Context, r *rand.Rand, node *arena.Node, o 
 
 // clientFor returns the client of node, or that of all members if node is nil.
 func (s *Session) clientFor(ctx context.Context, node *arena.Node) (*client.Client, error) {
+	if s.only != nil {
+		return s.only, nil
+	}
 	if node == nil {
 		return s.any(ctx)
 	}
