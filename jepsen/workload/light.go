@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	lightPause     = 200 * time.Millisecond
-	newClientPause = time.Second
+	lightPause     = 400 * time.Millisecond
+	newClientPause = 2 * time.Second
 	// largeValue does not fit into one Ethernet packet.
 	largeValue = 2000
 	// dialTries bounds the search for a client that starts at a certain node.
@@ -24,7 +24,7 @@ const (
 
 // PrepareLight is Prepare for a light load that shows what applications see. The cluster keeps its default settings. All
 // clients have default settings too, and know all addresses. One client of the register workload and one of the list workload
-// start at each node. Besides, a new client makes one list every second, as a command does.
+// start at each node. Besides, a new client makes one list every two seconds, as a command does.
 func (l *Load) PrepareLight(ctx context.Context) error {
 	registers, err := l.spread(ctx, "/agent/acme/register/main")
 	if err != nil {
