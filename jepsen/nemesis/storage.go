@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -84,7 +85,7 @@ var ill = span{500 * time.Millisecond, 6 * time.Second}
 func storageFaults() []Fault {
 	return []Fault{
 		{"disk-slow", Storage, 2, sick(func(r *rand.Rand) (string, lazyfs.Faults) {
-			by := time.Duration(1+r.IntN(60)) * time.Millisecond
+			by := time.Duration(math.Pow(4000, r.Float64())) * time.Millisecond // 1 ms to 4 s; each magnitude is equally likely
 			return "by " + by.String(), lazyfs.Faults{Delay: by}
 		})},
 		{"disk-hangs", Storage, 1, sick(func(*rand.Rand) (string, lazyfs.Faults) {
