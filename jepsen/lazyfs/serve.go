@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
 // serverEnv is the environment variable that makes Main serve a mount.
@@ -40,11 +41,21 @@ func Main() {
 		return
 	}
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // it ends when its standard input closes
+	go keepRuntimeAwake()
 	if err := serve(spec, os.Stdin, os.Stdout); err != nil {
 		slog.Error("lazyfs failed", "error", err)
 		os.Exit(1)
 	}
 	os.Exit(0)
+}
+
+// keepRuntimeAwake keeps a timer pending until the process exits. When Go 1.26 stops the world, it can miss a goroutine that is
+// just entering a system call, such as the read that waits for the next FUSE request. The runtime's monitor thread resolves
+// that, but it sleeps until the next timer is due, or for 60 s if there is none.
+func keepRuntimeAwake() {
+	for {
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // serve mounts, handles the requests from in until that closes, and unmounts.
