@@ -21,6 +21,9 @@ var (
 		"Keep-Alive", "Http2-Settings", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection",
 	})
 	controlledPrefix = regexp.MustCompile(`^(Hexr|X-Forwarded)-`)
+
+	// cgiVariables tell a server the path and the user. gunicorn accepts them from its reverse proxy, spelled with underscores.
+	cgiVariables = []string{"Script-Name", "Path-Info", "Remote-User"}
 )
 
 // isConfusable reports whether a service could mistake a header for one that the program may not choose. Many servers read _ and .
@@ -32,7 +35,7 @@ func isConfusable(name string, target *hexrv1.Target) bool {
 	dashed := withDashes(name)
 	carriesKey := target.GetPlace() == hexrv1.Place_HEADER && dashed == withDashes(target.GetName())
 	controlled := slices.Contains(controlledHeaders, dashed) || controlledPrefix.MatchString(dashed)
-	return carriesKey || controlled || !plainHeader.MatchString(dashed)
+	return carriesKey || controlled || slices.Contains(cgiVariables, dashed) || !plainHeader.MatchString(dashed)
 }
 
 func withDashes(name string) string { return http.CanonicalHeaderKey(toDashes.Replace(name)) }

@@ -11,10 +11,11 @@ import (
 
 func TestHeaderNamesWithPunctuation(t *testing.T) {
 	t.Parallel()
-	kept := strings.Fields("DEFAULT_PARAMETERS app.tenant x-request_id content_id proxy_country host_name")
+	kept := strings.Fields("DEFAULT_PARAMETERS app.tenant x-request_id content_id proxy_country host_name Script-Name")
 	dropped := strings.Fields(`x_own_key X.OWN-KEY x_api_key API.KEY X_Host Content_Length content.type Content_Range if_range
 		Transfer_Encoding Accept_Encoding grpc_accept_encoding X-HTTP_Method.Override keep_alive Proxy_Authorization
-		X_Forwarded_For x.forwarded.host Hexr_Agent_Token a~b a_b!c`)
+		X_Forwarded_For x.forwarded.host Hexr_Agent_Token a~b a_b!c
+		SCRIPT_NAME script.name PATH_INFO Path.Info REMOTE_USER remote.user`)
 	for _, name := range slices.Concat(keyHeaders, unsent) {
 		dropped = append(dropped, strings.ReplaceAll(name, "-", "_"))
 	}
