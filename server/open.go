@@ -217,6 +217,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	s.keyring = keyring.Config{
 		NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Replica: s.node, Peers: s.peers, Logger: s.log,
 		Record: func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
+		Unseal: s.cfg.Unseal,
 	}
 	s.status = &status{
 		clock: s.clock(), nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -23,7 +24,7 @@ var errNoKMS = refusal.New(codes.FailedPrecondition, "KMS_FAILED",
 var backupAD = []byte("hexrd backup 1")
 
 // SealForBackup writes the cluster's keyring into a backup's header, under a key that is made for this
-// backup. The recovery key and the KMS keys that open this node wrap it. Key files and TPMs don't: they are
+// backup. The recovery key wraps it, and so do the node's KMS keys that open it or are in Unseal. Key files and TPMs don't: they are
 // gone with their machine. A KMS that does not answer is left out, if another one or the recovery key is there.
 //
 // The active keys of ring stay active in the restored cluster. The node's current keys are merged in, to open all that the backup
@@ -35,14 +36,12 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 	}
 	var wrapped []seal.WrappedKey
 	none := errNothingOpens
-	for _, name := range u.opensBackups() {
-		by, err := unseal.Parse(name)
+	own := u.Keys.nodeKey()
+	for _, k := range u.opensBackups(own) {
+		w, err := u.wrapForBackup(ctx, own, key, k)
 		if err != nil {
-			return err
-		}
-		w, err := wrap(ctx, by, key)
-		if err != nil {
-			u.Logger.Warn("an unsealer is not responding and will not be able to decrypt this backup", "error", err)
+			u.Logger.Warn("an unsealer will not be able to decrypt this backup; repair it, or remove it with `hexrd unseal remove`",
+				"unsealer", k.Wrapper, "error", err)
 			none = errNoKMS
 			continue
 		}
@@ -67,16 +66,46 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 }
 
 // opensBackups returns the unsealers that are not tied to one machine: the recovery key and KMS keys.
-func (u *Unsealing) opensBackups() (names []string) {
+func (u *Unsealing) opensBackups(own *seal.NodeKey) (keys []seal.WrappedKey) {
 	if public := u.Store.State().Keys.GetRecoveryKey(); len(public) > 0 {
-		names = append(names, unseal.Recovery(seal.RecoveryKey(public)))
+		keys = append(keys, seal.WrappedKey{Wrapper: unseal.Recovery(seal.RecoveryKey(public))})
 	}
-	for _, name := range u.List() {
-		if by, err := unseal.Parse(name); err == nil && by.Remote {
-			names = append(names, name)
+	for _, k := range own.Wrapped() {
+		if by, err := unseal.Parse(k.Wrapper); err == nil && by.Remote {
+			keys = append(keys, k)
 		}
 	}
-	return names
+	return keys
+}
+
+// wrapForBackup has one of opensBackups wrap a backup's key. Nothing authenticates the names in the node key's file, so a KMS key
+// that is named only there must first open the node's own key.
+func (u *Unsealing) wrapForBackup(ctx context.Context, own, backup *seal.NodeKey, k seal.WrappedKey) (seal.WrappedKey, error) {
+	by, err := unseal.Parse(k.Wrapper)
+	if err != nil {
+		return seal.WrappedKey{}, err
+	}
+	if unseal.IsRecovery(by.Name) || u.isConfigured(ctx, by.Name) {
+		return wrap(ctx, by, backup)
+	}
+	if by, err = resolve(ctx, by); err != nil { // an alias would pass the check with any key of its account
+		return seal.WrappedKey{}, err
+	}
+	if err := u.file.check(ctx, own, seal.WrappedKey{Wrapper: by.Name, Wrapped: k.Wrapped}); err != nil {
+		return seal.WrappedKey{}, err
+	}
+	return wrap(ctx, by, backup)
+}
+
+// isConfigured reports whether the `unseal` setting names a KMS key, or an alias that points to it.
+func (u *Unsealing) isConfigured(ctx context.Context, name string) bool {
+	return slices.ContainsFunc(u.Unseal, func(setting string) bool {
+		by, err := unseal.Parse(setting)
+		if err == nil && by.MayResolveTo(name) {
+			by, err = resolve(ctx, by)
+		}
+		return err == nil && by.Name == name
+	})
 }
 
 // Opener is what opens a backup: shares of the recovery key, or else any one of these unsealers.

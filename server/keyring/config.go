@@ -29,6 +29,7 @@ type Config struct {
 	// applied here. It returns refusal.Denied where the rules refuse it.
 	Record func(context.Context, *fsmpb.Access) error
 	Logger *slog.Logger
+	Unseal []string // the node's `unseal` setting
 }
 
 // Replica is this node's part in raft (*node.Node).
