@@ -60,6 +60,7 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
 	r := c.newRoute()
 	for tries, begun := 0, false; ; tries++ {
+		before := r.node.presented()
 		err := tail(ctx, r.node, req, func(resp *hexrv1.TailResponse) error {
 			tries, begun = 0, true
 			r.resumed()
@@ -71,6 +72,9 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 			req.From, req.Epoch = proto.Uint64(resp.GetNext()), proto.String(resp.GetEpoch())
 			return nil
 		})
+		if c.reconnectIfRenewed(r.node, before, err) {
+			continue
+		}
 		err = c.logInAgain(ctx, c.cfg.Timeout, err)
 		if ctx.Err() != nil || !c.mayResume(err, begun) || tries >= c.cfg.Retries {
 			return err

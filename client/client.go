@@ -89,6 +89,9 @@ func (c *Client) openNode(addr string) (*node, error) {
 		return nil, err
 	}
 	n.pacer, n.connectors = &c.pacer, []*connector{channels, sessions}
+	if src, inFiles := c.source.(files); inFiles {
+		n.recordSVIDs(src)
+	}
 	return n, nil
 }
 
@@ -149,7 +152,11 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		end = last
 	}
 	for retries, pauses := 0, 0; ; {
+		before := r.node.presented()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), r.node, do)
+		if c.reconnectIfRenewed(r.node, before, err) {
+			resp, err = attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), r.node, do)
+		}
 		if reasonOf(err) == reasonLoginEnded {
 			r.begin = end // the node has a leader, so the call gets all its time: others may not know the new login at once
 			err = c.logInAgain(ctx, time.Until(end), err)

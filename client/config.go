@@ -46,7 +46,8 @@ type Config struct {
 	// Socket is the Workload API's address; empty: SPIFFE_ENDPOINT_SOCKET.
 	Socket string
 	// CertFile, KeyFile and BundleFile are PEM files to use instead of a Workload API. The client
-	// reads them again for each connection.
+	// reads them again for each connection. If a node refuses a certificate that has since been renewed there, the client
+	// reconnects and retries once.
 	CertFile, KeyFile, BundleFile string
 	// ReconnectOnRenewal closes the connections of an earlier certificate about a second after CertFile was renewed, so that it can
 	// be revoked. Calls are retried and watches resume, but a running backup fails.

@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+	"google.golang.org/grpc"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
 // Known is the addresses that the client calls.
@@ -49,4 +52,16 @@ func LoseSession(c *Client) {
 		end()
 		<-s.ended
 	}
+}
+
+// CountRefusals makes a call, and reports how many of its tries were blocked.
+func CountRefusals(ctx context.Context, c *Client) (refusals int, err error) {
+	_, err = call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (any, error) {
+		resp, err := hexrv1.NewVaultClient(n).Get(ctx, &hexrv1.GetRequest{Path: "k"})
+		if reasonOf(fromStatus(err)) == "BLOCKED" {
+			refusals++
+		}
+		return resp, err
+	})
+	return refusals, err
 }

@@ -63,6 +63,7 @@ type node struct {
 	session      *session
 	endSession   context.CancelFunc
 	sessionUsers int
+	svids        presented
 	lastShared   time.Time // see channelSuffices
 	retryDial    time.Time // the session's dial failed, and its calls fail until then; or zero
 	dialFailures int       // in a row

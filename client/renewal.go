@@ -45,10 +45,14 @@ func (c *Client) untilRenewal(dial dialer) dialer {
 // connection that works.
 func renewed(src source, old *x509svid.SVID) bool {
 	svid, err := src.GetX509SVID()
-	if err != nil || svid.ID != old.ID || svid.Certificates[0].Equal(old.Certificates[0]) {
+	return err == nil && renews(svid, old, src)
+}
+
+func renews(svid, old *x509svid.SVID, src source) bool {
+	if svid.ID != old.ID || svid.Certificates[0].Equal(old.Certificates[0]) {
 		return false
 	}
-	_, _, err = x509svid.Verify(svid.Certificates, src)
+	_, _, err := x509svid.Verify(svid.Certificates, src)
 	return err == nil
 }
 

@@ -33,6 +33,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 	r := c.newRoute()
 	for pauses := 0; ; pauses++ {
 		w.heard = false
+		before := r.node.presented()
 		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, r.node))
 		switch {
 		case w.fnErr != nil:
@@ -40,6 +41,8 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case reasonOf(err) == "TOO_MANY_STREAMS" && pauses < c.members.count(): // another node may have room
+		case c.reconnectIfRenewed(r.node, before, err):
+			continue
 		case !w.mayGoOn(err):
 			return err
 		case !w.begun && (r.lostQuorum(r.failed(err)) || pauses >= c.cfg.Retries):
