@@ -11,6 +11,7 @@ RUN = "hexrd run --proxy=only --"
 REPOSITORY = "https://github.com/acme/tool.git"
 UNBOUND = "https://api.acme.test/acme/tool.git"
 UVX = "uvx --no-cache --python /usr/bin/python3 --from git+{} tool"
+SIMPLE_GIT = "node simplegit.cjs"
 JAIL = "bwrap --dev-bind / / --tmpfs /dev/shm --tmpfs $HOME"
 PYPROJECT = 'project = {name = "tool", version = "1", scripts = {tool = "tool:main"}}\n'
 BUILD = 'build-system = {requires = ["uv_build"], build-backend = "uv_build"}\n'  # uv needs no index for it
@@ -62,3 +63,30 @@ def test_a_jailed_child_can_follow_the_message(sh: Shell, command: str) -> None:
     sh.expect("child", "--broker none")
     (variable,) = re.findall(r"rejected hexrd's certificate.*\$(\w+)", sh.log("child"))
     assert "main" in sh(f"{RUN} sh -c '{child},{variable} {JAIL} --ro-bind ${variable} ${variable} {command}'")
+
+
+def test_simple_git_accepts_the_environment_of_a_key_without_git(sh: Shell, parent: str) -> None:
+    sh(f"printf {REAL}bob | hexrd put OPENAI_API_KEY --broker openai")
+    assert "main" in sh(f"{RUN} {parent} HOME,OPENAI_API_KEY {SIMPLE_GIT} spread {REPOSITORY}")
+    assert "main" in sh(f"hexrd run --proxy=only --only OPENAI_API_KEY -- {SIMPLE_GIT} spread {REPOSITORY}")
+
+
+@pytest.mark.parametrize("start", [RUN, "hexrd run --proxy --", f"{RUN} python parent.py HOME,GITHUB_TOKEN"])
+def test_simple_git_reads_from_a_keys_host(sh: Shell, start: str) -> None:
+    for style in "plain", "filtered", "allowed":
+        assert "main" in sh(f"{start} {SIMPLE_GIT} {style} {REPOSITORY}")
+
+
+def test_git_reads_from_the_host_of_a_custom_binding(sh: Shell) -> None:
+    sh(f"printf {REAL}bob | hexrd put ACME_KEY --broker custom --to https://api.acme.test")
+    for client in "git ls-remote", f"{SIMPLE_GIT} plain":
+        assert "main" in sh(f"hexrd run --proxy=only --only ACME_KEY -- {client} {UNBOUND}")
+
+
+def test_simple_git_keeps_a_repositorys_own_ca(sh: Shell) -> None:
+    sh("openssl req -x509 -newkey ed25519 -nodes -subj /CN=other -keyout other.key -out other.pem")
+    run = f"GIT_SSL_CAINFO=$PWD/other.pem {RUN} bwrap --dev-bind / / --tmpfs /etc/ssl/certs {SIMPLE_GIT} plain"
+    assert "certificate" in sh(f"{run} {UNBOUND}", code=1)
+    sh("git init && git config http.sslCAInfo $PWD/pinned.pem")
+    for url in UNBOUND, REPOSITORY:
+        assert "main" in sh(f"{run} {url}")

@@ -34,6 +34,9 @@ func (f *front) becomeProxy() (err error) {
 		return err
 	}
 	for name := range caVariables {
+		if name == gitCAEnv && !f.gitNeedsCAs() {
+			continue
+		}
 		if files[name], err = f.writeCAs(before, name); err != nil {
 			return err
 		}
