@@ -34,14 +34,15 @@ func (n *node) recordSVIDs(src files) {
 // one. before is n.presented() from the start of the try, since a concurrent call may have reconnected already.
 func (c *Client) reconnectIfRenewed(n *node, before presented, err error) bool {
 	refused := reasonOf(err) == "NO_IDENTITY" || reasonOf(err) == "BLOCKED"
-	if !refused {
+	src, inFiles := c.source.(files)
+	if !refused || !inFiles {
 		return false
 	}
-	current, err := c.source.GetX509SVID()
+	current, err := src.GetX509SVID()
 	if err != nil {
 		return false
 	}
-	outdated := func(old *x509svid.SVID) bool { return old != nil && renews(current, old, c.source) }
+	outdated := func(old *x509svid.SVID) bool { return old != nil && renews(current, old, src) }
 	return n.disconnect(outdated) || outdated(before.channel) || outdated(before.session)
 }
 
