@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/jepsen/arena"
 	"github.com/hexrdev/hexrd/jepsen/report"
 )
@@ -109,10 +110,7 @@ func (c *Config) replay(number int) string {
 func (c *Config) command() string {
 	words := []string{"go run ./jepsen"}
 	for _, arg := range c.Args {
-		if strings.ContainsAny(arg, "*?[") {
-			arg = "'" + arg + "'"
-		}
-		words = append(words, arg)
+		words = append(words, shell.Word(arg))
 	}
 	return strings.Join(words, " ")
 }
