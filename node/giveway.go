@@ -18,8 +18,9 @@ const (
 	// A node gives way at most once in giveWayEvery. After a failed transfer, it waits for giveWayRetry.
 	giveWayEvery = time.Minute
 	giveWayRetry = 15 * time.Second
-	// maxSuccessorWrite is the slowest disk that keeps up. A call may wait for two writes: the entry in progress, and its own.
-	maxSuccessorWrite = proposalTimeout / 2
+	// An election takes about as long as electionWrites writes to the log. Any symptom is worth one of quickElection.
+	electionWrites = 10
+	quickElection  = time.Second
 )
 
 // giveWay transfers leadership away from a leader that cannot serve, if the other voters can. Raft alone keeps any leader that sends
@@ -31,6 +32,9 @@ type giveWay struct {
 	store    *store.Store
 	transfer func(ctx context.Context, id string) error
 	log      *slog.Logger
+
+	// lost is how long this leader has had symptoms while the others kept up. A minute without symptoms resets it.
+	lost time.Duration
 }
 
 func (n *Node) newGiveWay() *giveWay {
@@ -41,11 +45,12 @@ func (n *Node) newGiveWay() *giveWay {
 }
 
 func (g *giveWay) run(ctx context.Context) {
-	var notBefore time.Time
+	var notBefore, lastSymptom time.Time
 	warning := rate.Sometimes{Interval: time.Minute}
 	for {
 		// Followers get one interval to come this far, since under load they are always a little behind.
-		own := PeerStatus{LastIndex: g.members.raft.Load().LastIndex(), Applied: g.store.State().Index}
+		r := g.members.raft.Load()
+		own := PeerStatus{Term: r.CurrentTerm(), LastIndex: r.LastIndex(), Applied: g.store.State().Index}
 		if !sleep.For(ctx, g.check.interval()) {
 			return
 		}
@@ -53,6 +58,10 @@ func (g *giveWay) run(ctx context.Context) {
 		if why == noSymptom || time.Now().Before(notBefore) {
 			continue
 		}
+		if time.Since(lastSymptom) > time.Minute {
+			g.lost = 0
+		}
+		lastSymptom = time.Now()
 		successor := g.successor(ctx, own, why)
 		if successor == "" {
 			warning.Do(func() {
@@ -69,35 +78,42 @@ func (g *giveWay) run(ctx context.Context) {
 	}
 }
 
-// successor returns the voter with the quickest disk, or "" unless a majority without this node has come as far as own.
+// successor returns the voter with the quickest disk. It returns "" unless a majority without this node keeps up with own, and would
+// finish an election in less time than this leader has cost already.
 func (g *giveWay) successor(ctx context.Context, own PeerStatus, why symptom) string {
 	others, majority := g.members.otherVoters()
-	var fit []PeerStatus
+	var quick []PeerStatus
+	keepingUp := 0
 	g.peers.askUntil(ctx, others, func(_ *fsmpb.Server, s PeerStatus) bool {
-		if g.keepsUp(s, own) {
-			fit = append(fit, s)
+		if keepsUp(s, own) {
+			keepingUp++
+			if electionWrites*s.Writes.Latest < quickElection+g.lost {
+				quick = append(quick, s)
+			}
 		}
-		return len(fit) == majority
+		return len(quick) == majority
 	})
-	if len(fit) < majority {
+	if keepingUp >= majority {
+		g.lost += g.check.interval()
+	}
+	if len(quick) < majority {
 		return ""
 	}
-	best := slices.MinFunc(fit, compareDisks)
+	best := slices.MinFunc(quick, compareDisks)
 	if why == slowerDisk && best.Writes.Slow > 0 { // the disks stall in turn, and leadership would circle
 		return ""
 	}
 	return best.ID
 }
 
-// keepsUp judges a follower by its log, store and disk. Heartbeats say nothing about those.
-func (g *giveWay) keepsUp(follower, leader PeerStatus) bool {
-	isCurrent := follower.LastIndex >= leader.LastIndex && follower.Applied >= leader.Applied
-	// A follower gets no further write while an entry is stuck, so one slow write must not count against it forever.
-	isQuick := follower.Writes.Latest < max(maxSuccessorWrite, g.check.stuckFor/10)
-	return !follower.Leads && isCurrent && isQuick
+// keepsUp judges a follower by its log and store. Heartbeats say nothing about those.
+func keepsUp(follower, leader PeerStatus) bool {
+	follows := !follower.Leads && follower.Term <= leader.Term // a leader that waits for its disk is late to learn of a newer one
+	return follows && !follower.CutOff && follower.LastIndex >= leader.LastIndex && follower.Applied >= leader.Applied
 }
 
-// compareDisks orders nodes by their disks, the quickest first.
+// compareDisks orders nodes by their disks, the quickest first. A node that reports no times comes after those known to be quick.
 func compareDisks(a, b PeerStatus) int {
-	return cmp.Or(cmp.Compare(a.Writes.Slow, b.Writes.Slow), cmp.Compare(a.Writes.Latest, b.Writes.Latest))
+	const unknown = quickElection / electionWrites
+	return cmp.Or(cmp.Compare(a.Writes.Slow, b.Writes.Slow), cmp.Compare(cmp.Or(a.Writes.Latest, unknown), cmp.Or(b.Writes.Latest, unknown)))
 }

@@ -190,20 +190,27 @@ func TestWhoSucceedsASickLeader(t *testing.T) {
 	with := func(latest, slow time.Duration) PeerStatus {
 		return PeerStatus{LastIndex: 9, Applied: 8, Writes: raftlog.WriteTimes{Latest: latest, Slow: slow}}
 	}
-	healthy, stalling := with(time.Millisecond, 0), with(0, time.Second)
+	const ms = time.Millisecond
+	healthy, stalling, slow, released := with(ms, 0), with(2*ms, time.Second), with(300*ms, 300*ms), with(0, 0)
 	for name, c := range map[string]struct {
 		n2, n3 PeerStatus
 		why    symptom
+		lost   time.Duration
 		want   string
 	}{
-		"the quicker disk":             {stalling, healthy, slowerDisk, "n3"},
-		"disks that stall in turn":     {stalling, stalling, slowerDisk, ""},
-		"slow is better than stuck":    {stalling, with(time.Second, time.Second), stuckEntry, "n2"},
-		"a stall of all disks is over": {with(4*time.Second, 0), with(4*time.Second, 0), stuckEntry, ""},
-		"a store is stuck":             {healthy, PeerStatus{LastIndex: 9, Applied: 7}, stuckEntry, ""},
-		"another node leads already":   {healthy, PeerStatus{LastIndex: 9, Applied: 8, Leads: true}, stuckEntry, ""},
+		"the quicker disk":                      {stalling, healthy, slowerDisk, 0, "n3"},
+		"a quick disk before an unknown one":    {released, healthy, stuckEntry, 0, "n3"},
+		"an unknown disk before a slow one":     {released, stalling, stuckEntry, 0, "n2"},
+		"disks that stall in turn":              {stalling, stalling, slowerDisk, time.Hour, ""},
+		"one stall is no slow election's worth": {healthy, slow, stuckEntry, time.Second, ""},
+		"several stalls are":                    {healthy, slow, stuckEntry, 3 * time.Second, "n2"},
+		"a stall of all disks is over":          {with(4*time.Second, 0), with(4*time.Second, 0), stuckEntry, time.Second, ""},
+		"a store is stuck":                      {healthy, PeerStatus{LastIndex: 9, Applied: 7}, stuckEntry, time.Hour, ""},
+		"a follower is cut off":                 {healthy, PeerStatus{LastIndex: 9, Applied: 8, CutOff: true}, unreached, 0, ""},
+		"a follower leads already":              {healthy, PeerStatus{LastIndex: 9, Applied: 8, Leads: true}, stuckEntry, 0, ""},
+		"a follower has a newer leader":         {healthy, PeerStatus{LastIndex: 9, Applied: 8, Term: 1}, stuckEntry, 0, ""},
 	} {
-		w.peers.Peers = statuses{of: map[string]PeerStatus{"n2": c.n2, "n3": c.n3}}
+		w.peers.Peers, w.lost = statuses{of: map[string]PeerStatus{"n2": c.n2, "n3": c.n3}}, c.lost
 		if got := w.successor(t.Context(), healthy, c.why); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -22,8 +22,11 @@ type PeerStatus struct {
 	Members             []*fsmpb.Server
 	FreeBytes           *uint64 // on its disk; nil: unknown
 	Leads               bool
-	RaftIsDown          bool               // it has not started, or has stopped
-	Writes              raftlog.WriteTimes // zero for nodes up to 0.7.0
+	RaftIsDown          bool // it has not started, or has stopped
+	// Nodes up to 0.7.0 do not report these.
+	Term   uint64
+	CutOff bool // see Contact
+	Writes raftlog.WriteTimes
 }
 
 // peers asks other nodes.

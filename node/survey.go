@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -19,7 +20,7 @@ const (
 
 // Contact is what a node has learned from the other voters in the last seconds.
 type Contact struct {
-	// CutOff means that the node has reached no other voter for 30 s. It may still get the leader's entries, but can forward no call.
+	// CutOff means that the leader reaches the node, but the node has reached no other voter for 30 s. So it can forward no call.
 	CutOff bool
 	// LeftOut means that the node has no leader, and that no election will give it one: it reaches no majority, or the others have one.
 	LeftOut bool
@@ -43,7 +44,7 @@ type survey struct {
 	log     *slog.Logger
 	latest  atomic.Pointer[Contact]
 
-	aloneSince time.Time // zero while another voter answers; only run uses it
+	aloneSince time.Time // see Contact.CutOff; only run uses it
 }
 
 func (s *survey) run(ctx context.Context) {
@@ -51,7 +52,7 @@ func (s *survey) run(ctx context.Context) {
 		changed := s.members.leaderChanged.Next()
 		others, majority := s.members.otherVoters()
 		before, _ := s.members.Leader()
-		voters := []PeerStatus{{Leads: before == s.members.self, Writes: s.writes()}}
+		voters := []PeerStatus{{Leads: before == s.members.self, Term: s.members.raft.Load().CurrentTerm(), Writes: s.writes()}}
 		s.peers.askUntil(ctx, others, func(_ *fsmpb.Server, status PeerStatus) bool {
 			if !status.RaftIsDown {
 				voters = append(voters, status)
@@ -61,7 +62,7 @@ func (s *survey) run(ctx context.Context) {
 		after, _ := s.members.Leader()
 		contact := s.judge(voters, majority, before != "" || after != "")
 		if contact.CutOff && !wasCutOff {
-			s.log.Warn("this node has reached no other voter for 30 s; if they are running, check its outgoing connections and DNS")
+			s.log.Warn("this node has reached no other voter for 30 s, although the leader reaches it; check its outgoing connections and DNS")
 		}
 		wasCutOff = contact.CutOff
 		s.latest.Store(&contact)
@@ -77,7 +78,7 @@ func (s *survey) run(ctx context.Context) {
 // judge takes the status of this node and of the voters that answered.
 func (s *survey) judge(voters []PeerStatus, majority int, hasLeader bool) Contact {
 	hasMajority := len(voters) >= majority
-	alone := len(voters) == 1 && !hasMajority
+	alone := hasLeader && len(voters) == 1 && !hasMajority
 	if !alone {
 		s.aloneSince = time.Time{}
 	} else if s.aloneSince.IsZero() {
@@ -94,10 +95,11 @@ func (s *survey) judge(voters []PeerStatus, majority int, hasLeader bool) Contac
 // commitsInTime reports whether the disks of the leader and of a majority store an entry before its callers give up.
 func commitsInTime(voters []PeerStatus, majority int) bool {
 	quick := 0
+	newest := slices.MaxFunc(voters, func(a, b PeerStatus) int { return cmp.Compare(a.Term, b.Term) })
 	for _, v := range voters {
 		if !v.Writes.Stalled() {
 			quick++
-		} else if v.Leads {
+		} else if v.Leads && v.Term == newest.Term { // a stalled leader is late to learn of a newer one
 			return false
 		}
 	}

@@ -39,7 +39,7 @@ func (f nodePeers) Status(ctx context.Context, id, addr string) (node.PeerStatus
 	s := node.PeerStatus{
 		ID: status.GetId(), Time: status.GetNodeTime(), Applied: status.GetApplied(), LastIndex: status.GetLastIndex(),
 		MarkIndex: status.GetMark(), MarkTerm: status.GetMarkTerm(), CatchingUp: status.GetCatchingUp(), FreeBytes: status.DiskFreeBytes,
-		Leads: status.GetRole() == "leader", RaftIsDown: status.RaftIsDown(),
+		Leads: status.GetRole() == "leader", RaftIsDown: status.RaftIsDown(), Term: status.GetTerm(), CutOff: status.GetCutOff(),
 		Writes: raftlog.WriteTimes{Latest: time.Duration(status.GetLatestWrite()), Slow: time.Duration(status.GetSlowWrite())},
 	}
 	for _, m := range status.GetMembers() {

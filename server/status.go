@@ -143,6 +143,7 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
 		BackupReports: s.backups.known(), StoreBytes: store.Size(), LatestWrite: int64(st.Writes.Latest), SlowWrite: int64(st.Writes.Slow),
+		Term: st.Term, CutOff: s.node.Contact().CutOff,
 	}
 	if free, total := diskSpace(s.disk.dir); total > 0 {
 		resp.DiskFreeBytes = &free
@@ -210,7 +211,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
 			m.DiskMissingBytes = missingSpace(a.Value, largestStore)
-			m.SlowWrite = unlessZero(time.Duration(a.Value.GetSlowWrite()))
+			m.SlowWrite, m.CutOff = unlessZero(time.Duration(a.Value.GetSlowWrite())), a.Value.GetCutOff()
 			m.CertificateLacksAddress = a.Value.GetCertificateLacksAddress()
 			m.CatchingUp = standing.Of(a.Value, a.Err) != standing.Current
 			if a.Member.GetVoter() && !m.CatchingUp {

@@ -641,6 +641,8 @@ type StatusResponse struct {
 	StoreBytes              uint64                   `protobuf:"varint,50,opt,name=store_bytes,json=storeBytes,proto3" json:"store_bytes,omitempty"`                                                                                   // about the size of a snapshot
 	LatestWrite             int64                    `protobuf:"varint,51,opt,name=latest_write,json=latestWrite,proto3" json:"latest_write,omitempty"`                                                                                // nanoseconds, as in raftlog.WriteTimes; 0 for nodes up to 0.7.0
 	SlowWrite               int64                    `protobuf:"varint,52,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                                                                      // likewise
+	Term                    uint64                   `protobuf:"varint,53,opt,name=term,proto3" json:"term,omitempty"`                                                                                                                 // 0 for nodes up to 0.7.0
+	CutOff                  bool                     `protobuf:"varint,54,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`                                                                                               // as in hexr.v1.Member
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -834,6 +836,20 @@ func (x *StatusResponse) GetSlowWrite() int64 {
 		return x.SlowWrite
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetCutOff() bool {
+	if x != nil {
+		return x.CutOff
+	}
+	return false
 }
 
 // BackupReport is what a backup service last said. Its times are in nanoseconds.
@@ -1624,7 +1640,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\xa7\b\n" +
+	"\rStatusRequest\"\xd4\b\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1653,7 +1669,9 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"storeBytes\x12!\n" +
 	"\flatest_write\x183 \x01(\x03R\vlatestWrite\x12\x1d\n" +
 	"\n" +
-	"slow_write\x184 \x01(\x03R\tslowWrite\x1aZ\n" +
+	"slow_write\x184 \x01(\x03R\tslowWrite\x12\x12\n" +
+	"\x04term\x185 \x01(\x04R\x04term\x12\x17\n" +
+	"\acut_off\x186 \x01(\bR\x06cutOff\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\x1a_\n" +

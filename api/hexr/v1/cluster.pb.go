@@ -709,6 +709,7 @@ type Member struct {
 	CatchingUp              bool                   `protobuf:"varint,43,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                          // it answers, but is behind the leader and may be stuck; failures_borne does not count it
 	DiskMissingBytes        uint64                 `protobuf:"varint,44,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"`                      // as in StatusResponse, for the largest store of any member; 0 for nodes up to 0.4.0
 	SlowWrite               *durationpb.Duration   `protobuf:"bytes,45,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                              // as in StatusResponse; unset for nodes up to 0.7.0
+	CutOff                  bool                   `protobuf:"varint,46,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`                                                      // the leader reaches it, but it has reached no other voter for 30 s, so it serves no calls
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -832,6 +833,13 @@ func (x *Member) GetSlowWrite() *durationpb.Duration {
 		return x.SlowWrite
 	}
 	return nil
+}
+
+func (x *Member) GetCutOff() bool {
+	if x != nil {
+		return x.CutOff
+	}
+	return false
 }
 
 type RemoveMemberRequest struct {
@@ -3478,7 +3486,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xa0\x03\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xb9\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3494,7 +3502,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"catchingUp\x12,\n" +
 	"\x12disk_missing_bytes\x18, \x01(\x04R\x10diskMissingBytes\x128\n" +
 	"\n" +
-	"slow_write\x18- \x01(\v2\x19.google.protobuf.DurationR\tslowWrite\"X\n" +
+	"slow_write\x18- \x01(\v2\x19.google.protobuf.DurationR\tslowWrite\x12\x17\n" +
+	"\acut_off\x18. \x01(\bR\x06cutOff\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +

@@ -3,6 +3,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -55,8 +56,13 @@ type Details struct {
 	Dev     bool // this is the dev cluster, which has no scheduled backups
 }
 
+const isCutOff = " gets the leader's entries, but reaches no other voter, so it serves no calls: check its outgoing connections and DNS"
+
 // Problems returns what an operator has to look at, the worst first.
 func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details) []string {
+	if slices.ContainsFunc(m.GetMembers(), func(n *hexrv1.Member) bool { return n.GetId() == s.GetNode() && n.GetCutOff() }) {
+		return []string{s.GetNode() + isCutOff + ". For the cluster's status, ask another node with --addr"}
+	}
 	var found []string
 	verdict := Of(s, m)
 	quorum := verdict.HasQuorum()
@@ -89,6 +95,8 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
+		case n.GetCutOff():
+			found = append(found, n.GetId()+isCutOff)
 		case n.GetCatchingUp() && quorum: // without one, no node can catch up
 			found = append(found, n.GetId()+" is behind the leader, so it can't make up for a failed node: if its lag does not shrink, check its log, disk and network")
 		}

@@ -128,3 +128,18 @@ func TestManyAgentsDoNotFillTheScreen(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// TestCutOffFollowerIsNamed: to that follower, the others seem to be down.
+func TestCutOffFollowerIsNamed(t *testing.T) {
+	t.Parallel()
+	for asked, others := range map[string]string{"n2": "follower", "n3": "unreachable"} {
+		s, m := &hexrv1.StatusResponse{Node: asked, Leader: "n1"}, &hexrv1.MembersResponse{Voters: 3, Members: []*hexrv1.Member{
+			{Id: "n1", Suffrage: "voter", State: others, Disk: "ok"},
+			{Id: "n2", Suffrage: "voter", State: others, Disk: "ok"},
+			{Id: "n3", Suffrage: "voter", State: "follower", Disk: "ok", CutOff: true},
+		}}
+		if out := strings.Join(Problems(s, m, Details{}), "\n"); !strings.HasPrefix(out, "n3"+isCutOff) || strings.Contains(out, "hexrd recover") {
+			t.Errorf("at %s: %s", asked, out)
+		}
+	}
+}
