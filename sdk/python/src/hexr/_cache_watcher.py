@@ -76,10 +76,12 @@ class CacheWatcher:
 
     def stop(self) -> None:
         """Ends the thread without waiting for it. The garbage collector may call this in any thread, also in that one."""
+        _fork.notice()
         if (run := self._run) is not None:
             run.stop()
 
     def close(self) -> None:
+        _fork.notice()
         with self._lock:
             run, self._run = self._run, None
         if run is not None:

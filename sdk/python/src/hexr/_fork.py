@@ -1,8 +1,13 @@
-"""What a forked child must not share with its parent."""
+"""What a forked child must not share with its parent.
+
+Objects register here, and are reset once in each child. After os.fork that happens at once. A fork from C, such as uWSGI's,
+runs no hook, so every way into a registered object calls `notice` first.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import gc
 
 # Imports under no_fork() make loggers, so a fork must take our lock before logging's. Later fork hooks run first.
 import logging as logging
@@ -18,14 +23,26 @@ class Forkable(Protocol):
     """Holds connections, keys, values or locks of this process."""
 
     def forked(self) -> None:
-        """In a child, before it runs anything else: drops all that was inherited."""
+        """In a child, before any other use: drops all that was inherited. It must take no inherited lock, and send nothing."""
 
 
 _objects: weakref.WeakSet[Forkable] = weakref.WeakSet()
+_owner = os.getpid()  # the process whose state the objects hold
+_reset_begun_in = _owner
+_reset_locks: dict[int, threading.RLock] = {}  # by process, because an inherited one may be held
+
+
+def notice() -> None:
+    """Resets all registered objects if this process is a child that has not done so. Concurrent callers wait for that."""
+    if (pid := os.getpid()) != _owner:
+        with _reset_locks.setdefault(pid, threading.RLock()):
+            if _reset_begun_in != pid:  # the reset itself also gets here
+                _reset()
 
 
 def register(obj: Forkable) -> None:
     """From now on obj is told about forks, for as long as it lives."""
+    notice()
     _objects.add(obj)
 
 
@@ -36,6 +53,7 @@ def no_fork() -> threading.RLock:
     """A context that no fork falls into. What OpenSSL does belongs there: its locks are copied
     as they are, and a child would wait for ever for one that another thread held just then.
     Nothing in there may wait for anything."""
+    notice()
     return _no_fork
 
 
@@ -59,12 +77,18 @@ def _before_fork() -> None:
             time.sleep(0.001)
 
 
-def _in_child() -> None:
-    global _no_fork
-    _no_fork = threading.RLock()
-    with contextlib.ExitStack() as each:  # one that raises must not leave the others with their parent's state
-        for obj in list(_objects):
-            each.callback(obj.forked)
+def _reset() -> None:
+    global _no_fork, _owner, _reset_begun_in
+    try:
+        with contextlib.ExitStack() as each:  # one that raises must not leave the others with their parent's state
+            if gc.isenabled():  # a finalizer would use objects that are not reset yet
+                gc.disable()
+                each.callback(gc.enable)
+            _reset_begun_in, _no_fork = os.getpid(), threading.RLock()
+            for obj in list(_objects):
+                each.callback(obj.forked)
+    finally:
+        _owner = _reset_begun_in
 
 
-os.register_at_fork(before=_before_fork, after_in_parent=lambda: no_fork().release(), after_in_child=_in_child)
+os.register_at_fork(before=_before_fork, after_in_parent=lambda: no_fork().release(), after_in_child=_reset)

@@ -46,6 +46,7 @@ def has_new_provider() -> bool:
 def observe(*, required: bool = False) -> None:
     """From now on every call to a model in this process is a span, if the program records any. required: an error
     where the packages for that are missing."""
+    _fork.notice()
     with _setup.lock:
         provider = _tracer_provider()
         _span_urls.protect()

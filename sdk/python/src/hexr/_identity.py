@@ -243,6 +243,7 @@ _sources: dict[tuple[_Origin, str], Source] = {}
 
 def source() -> Source:
     """The process's Source for SPIFFE_ENDPOINT_SOCKET or else HEXR_CERT_FILE, and for nodes of HEXR_TRUST_DOMAIN."""
+    _fork.notice()
     key = _key()
     if not key[0]:
         in_production = (
@@ -261,6 +262,7 @@ def source() -> Source:
 
 def used_source() -> Source | None:
     """The process's Source, if a call has needed it."""
+    _fork.notice()
     return _sources.get(_key())
 
 

@@ -90,6 +90,7 @@ class Rotator:
         lease: float = 30.0,
     ) -> Rotator:
         """Adds a secret, with the arguments of VaultClient.rotate. Call it before the start."""
+        _fork.notice()
         if self._thread is not None:
             raise InvalidRequestError("call add() before starting the rotator", path=path)
         plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease, apply)
@@ -103,6 +104,7 @@ class Rotator:
 
     def start(self) -> Rotator:
         """Runs it until it is closed."""
+        _fork.notice()
         if self._thread is None:
             self._reset()
             self._thread = _threads.Thread(
@@ -113,6 +115,7 @@ class Rotator:
 
     def close(self) -> None:
         """Ends it, after the rotation that is under way."""
+        _fork.notice()
         thread, self._thread = self._thread, None
         self._stop.set()
         watch = self._watch

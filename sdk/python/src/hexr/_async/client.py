@@ -422,6 +422,7 @@ class AsyncVaultClient:
 
     def _session(self) -> AsyncSession:
         """The transport and the cache for the running code."""
+        _fork.notice()
         declared = self._declared
         return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
 

@@ -47,6 +47,7 @@ class AsyncTransport(BaseTransport):
         A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
             raise request
+        _fork.notice()
         if self._loop != (loop := _tasks.here()):
             self._loop, self._free = loop, _tasks.Semaphore(CALLS)
         tries = self.tries(mutation=bool(request.request_id))

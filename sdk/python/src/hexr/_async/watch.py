@@ -61,6 +61,7 @@ class AsyncWatch:
         return self
 
     async def __anext__(self) -> Change:
+        _fork.notice()
         async with self._lock:
             ahead, self._ahead = self._ahead, None
             change = ahead or await self._next(begin=False)
@@ -71,6 +72,7 @@ class AsyncWatch:
             return change
 
     async def __aenter__(self) -> AsyncWatch:
+        _fork.notice()
         async with self._lock:
             if not self._state.begun:
                 self._ahead = await self._next(begin=True)
@@ -85,6 +87,7 @@ class AsyncWatch:
 
     async def close(self) -> None:
         """Ends it, also for somebody who waits for a change."""
+        _fork.notice()
         self._closed.set()
         connection = self._connection
         if not self._lock.locked():

@@ -33,15 +33,18 @@ class Stream:
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._unsent = b""
         self._cluster_domain = svid.cluster_domain
+        self._pid = os.getpid()  # of the process that opened the descriptor
+        self._fingerprint: object = None
         self.accepted = False  # TCP's handshake is done
         self.active_at = time.monotonic()  # when bytes last moved
         with _fork.no_fork():
             self._tls = svid.tls.wrap_bio(self._incoming, self._outgoing)
             self.raw = _threads.new_socket(socket.AF_INET6 if ":" in record[0] else socket.AF_INET)
+            self.raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            with contextlib.suppress(BlockingIOError):
+                self.raw.connect(record)
+            self._fingerprint = _fingerprint(self.raw)
             _fork.register(self)
-        self.raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with contextlib.suppress(BlockingIOError):
-            self.raw.connect(record)
 
     @property
     def is_writing(self) -> bool:
@@ -80,6 +83,7 @@ class Stream:
             self._exchange()
 
     def _exchange(self) -> None:
+        _fork.notice()  # a greenlet survives a fork, and continues here
         self._flush()
         if data := self.raw.recv(_CHUNK):
             self._incoming.write(data)
@@ -102,6 +106,7 @@ class Stream:
             self.raw.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
+        self._disown_if_reused()
         self.raw.close()
 
     def __del__(self) -> None:
@@ -111,8 +116,26 @@ class Stream:
 
     def forked(self) -> None:
         """Gives up the child's descriptor. The parent's connection stays open."""
+        self._disown_if_reused()
         if _threads.hub() is None:
-            self.close()
+            self.raw.close()
         elif self.raw.fileno() != -1:  # a greenlet may still wait for it, and gevent aborts on a closed one
             with _threads.new_socket(socket.AF_UNIX) as unconnected:
                 os.dup2(unconnected.fileno(), self.raw.fileno(), inheritable=False)
+            self._pid, self._fingerprint = os.getpid(), _fingerprint(self.raw)
+
+    def _disown_if_reused(self) -> None:
+        """A child may have closed what it inherited, and opened something else under the same number."""
+        if self._pid == os.getpid():
+            return
+        found = _fingerprint(self.raw)
+        if found is None or found != self._fingerprint:
+            self.raw.detach()
+
+
+def _fingerprint(raw: socket.socket) -> tuple[int, object] | None:
+    """Tells the socket behind a descriptor from others; None if there is none. macOS gives TCP sockets no inode number."""
+    try:
+        return os.fstat(raw.fileno()).st_ino, raw.getsockname()
+    except OSError:
+        return None

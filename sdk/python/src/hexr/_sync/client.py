@@ -423,6 +423,7 @@ class VaultClient:
 
     def _session(self) -> Session:
         """The transport and the cache for the running code."""
+        _fork.notice()
         declared = self._declared
         return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
 

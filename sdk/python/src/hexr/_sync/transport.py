@@ -48,6 +48,7 @@ class Transport(BaseTransport):
         A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
             raise request
+        _fork.notice()
         if self._loop != (loop := _threads.here()):
             self._loop, self._free = loop, _threads.Semaphore(CALLS)
         tries = self.tries(mutation=bool(request.request_id))

@@ -62,6 +62,7 @@ class Watch:
         return self
 
     def __next__(self) -> Change:
+        _fork.notice()
         with self._lock:
             ahead, self._ahead = self._ahead, None
             change = ahead or self._next(begin=False)
@@ -72,6 +73,7 @@ class Watch:
             return change
 
     def __enter__(self) -> Watch:
+        _fork.notice()
         with self._lock:
             if not self._state.begun:
                 self._ahead = self._next(begin=True)
@@ -86,6 +88,7 @@ class Watch:
 
     def close(self) -> None:
         """Ends it, also for somebody who waits for a change."""
+        _fork.notice()
         self._closed.set()
         connection = self._connection
         if not self._lock.locked():
