@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any, Generic, Literal, TypeVar
 from urllib.parse import urlencode
 
@@ -162,7 +163,7 @@ def duration(given: Duration) -> str:
 
 
 def get(path: str, scope: str | None, version: int | None) -> Request[Secret]:
-    return Request("GET", target(path, scope=scope, version=version), _secret, path=path)
+    return Request("GET", target(path, scope=scope, version=version), partial(_secret, path), path=path)
 
 
 def put(
@@ -285,7 +286,7 @@ def _page(data: Mapping[str, Any]) -> tuple[list[Entry], str]:
 
 def batch(paths: Sequence[str], scope: str | None) -> Request[dict[str, Secret | HexrError]]:
     body = {"paths": [check_path(path) for path in paths], **check_scope(scope)}
-    return Request("POST", "/v1/secrets:batchGet", _results, json.dumps(body).encode())
+    return Request("POST", "/v1/secrets:batchGet", partial(_results, paths), json.dumps(body).encode())
 
 
 def health() -> Request[dict[str, str]]:
@@ -327,11 +328,18 @@ class Version:
     expires_at: datetime | None = None  # the end of a rotation's grace: destroyed then
 
 
-def _secret(data: Mapping[str, Any]) -> Secret:
+def _misdirected(path: str = "") -> HexrError:
+    """Like every plain HexrError from a node, it makes the process give up its connections."""
+    return HexrError("the response is for another path than the request, and was discarded: try again", path=path)
+
+
+def _secret(path: str, data: Mapping[str, Any]) -> Secret:
+    if data["path"] != path:
+        raise _misdirected(path)
     value = data["value"] if "value" in data else base64.b64decode(data["data"])
     redact.remember(value)
     return Secret(
-        data["path"],
+        path,
         value,
         version=int(data["version"]),
         scope=data["scope"],
@@ -369,9 +377,11 @@ def _versions(data: Mapping[str, Any]) -> list[Version]:
     ]
 
 
-def _results(data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
+def _results(paths: Sequence[str], data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
+    if {one["path"] for one in data["results"]} != set(paths):
+        raise _misdirected()
     return {
-        one["path"]: _secret(one["secret"]) if "secret" in one else error(one["error"], one["path"])
+        one["path"]: _secret(one["path"], one["secret"]) if "secret" in one else error(one["error"], one["path"])
         for one in data["results"]
     }
 
