@@ -36,6 +36,7 @@ class Provider:
     status: int = 200
     location: str = ""
     broken: bool = False  # it answers 200 with an error, or with the beginning of a stream
+    echoes: bool = False  # its chat completions repeat the prompt
     error: dict[str, Any] = field(default_factory=dict)  # more fields of its errors
     events: list[dict[str, Any]] = field(default_factory=list)  # it streams these instead of its usual answer
     fields: dict[str, Any] = field(default_factory=dict)  # these replace fields of its usual answer
@@ -79,6 +80,9 @@ def provider(tls: ssl.SSLContext | None = None, *, direct: bool = False) -> Iter
             elif body.get("stream"):
                 usage = [OPENAI_USAGE] if body.get("stream_options", {}).get("include_usage") else []
                 self.stream(ANTHROPIC_EVENTS if "messages" in self.path else [*OPENAI_CHUNKS, *usage])
+            elif state.echoes:
+                choice = {"index": 0, "finish_reason": "stop", "message": body["messages"][-1] | {"role": "assistant"}}
+                self.answer(200, ANSWERS["/chat/completions"] | {"choices": [choice]})
             elif state.broken:
                 self.answer(200, {"error": {"message": "overloaded"}})
             else:
@@ -139,10 +143,10 @@ def provider(tls: ssl.SSLContext | None = None, *, direct: bool = False) -> Iter
         thread.join()
 
 
-def certified(directory: Path, hosts: Iterable[str]) -> tuple[ssl.SSLContext, Path]:
+def certified(directory: Path, hosts: Iterable[str], subject: str = "test") -> tuple[ssl.SSLContext, Path]:
     """A server's certificate for some names, and the file with the authority that signed it: itself."""
     key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "test")])
+    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, subject)])
     now = datetime.datetime.now(datetime.UTC)
     cert = (
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())

@@ -30,7 +30,6 @@ def test_the_command_installs_the_extra(
 ) -> None:
     vault.put("K", "v")
     monkeypatch.setitem(sys.modules, module, None)
-    monkeypatch.setattr("hexr._llm_libraries.libraries.loaded", {})
     with pytest.raises(InvalidRequestError) as missing:
         use()
     project = tomllib.loads((REPOSITORY / "sdk/python/pyproject.toml").read_text())["project"]

@@ -13,7 +13,7 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _context, _llm_chunks, _llm_errors
+from . import _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
 from ._extras import install_command
@@ -165,10 +165,9 @@ class Question:
     """One call of hexr_llm."""
 
     provider: OpenAI | Anthropic
-    role: Declared
-    placeholder: str  # in place of the key; or empty: the vault has it
+    placeholder: str = field(repr=False)  # in place of the key; or empty: the vault has it
     secret: str
-    base_url: str
+    base_url: str = field(repr=False)  # one that leads to the broker has a password in its path
     timeout: float
     system: str | None = field(repr=False)
     messages: list[Any] = field(repr=False)
@@ -333,11 +332,10 @@ def question(
         raise InvalidRequestError(f"provider must be one of {', '.join(_PROVIDERS)}; for others, use hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
-    url, stand_in = _route(chosen, secret, base_url, declared, deadline)
     try:
         messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
     except (TypeError, ValueError):
         raise InvalidRequestError('prompt must be a str, or messages such as {"role": "user", "content": "Why?"}') from None
     messages, options = [_repeatable(message) for message in messages], _repeatable(options)
-    role, path = declared or _context.declare(), secret or chosen.secret
-    return Question(chosen, role, stand_in, path, url, timeout, system, messages, {"model": model, **options})
+    url, stand_in = _route(chosen, secret, base_url, declared, deadline)  # last, so that no traceback shows the URL
+    return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import Any
 
 from . import _fork, _threads
-from ._llm_http import configured, pool_options
+from ._llm_http import configured, transport_options
 
 # The libraries would import these during their first request.
 _RESOURCES = {
@@ -16,15 +17,25 @@ _RESOURCES = {
 
 
 class Library:
-    """A provider's client library, the httpx or httpx2 that it uses, and the options for its pools."""
+    """A provider's client library, the httpx or httpx2 that it uses, and the options for its transports.
+    A test's mock of the library has no httpx."""
 
     def __init__(self, name: str) -> None:
         self.module: Any = import_module(name)
-        import_module(_RESOURCES[name])
-        self.platform: object = getattr(self.module._base_client, "get_platform", lambda: None)()
-        self.httpx: Any = import_module(type(self.module.DEFAULT_CONNECTION_LIMITS).__module__.partition(".")[0])
-        self.pool_options = configured(pool_options, httpx=self.httpx)
-        self.httpx.HTTPTransport(**self.pool_options).close()  # the first one imports httpcore
+        self.httpx = _httpx_of(self.module)
+        self.platform: object = None
+        self.transport_options: dict[str, Any] = {}
+        if self.httpx is not None:
+            import_module(_RESOURCES[name])
+            self.platform = getattr(self.module._base_client, "get_platform", lambda: None)()
+            self.transport_options = configured(transport_options, httpx=self.httpx)
+            self.httpx.HTTPTransport(**self.transport_options).close()  # the first one imports httpcore
+
+
+def _httpx_of(module: object) -> Any:
+    limits: object = getattr(module, "DEFAULT_CONNECTION_LIMITS", None)
+    package = type(limits).__module__.partition(".")[0]
+    return import_module(package) if package.startswith("httpx") else None
 
 
 class _Libraries:
@@ -33,15 +44,20 @@ class _Libraries:
         _fork.register(self)
 
     def forked(self) -> None:
-        self.loaded: dict[str, Library] = {}  # gevent may patch the child, which then needs a new TLS context
+        self._loaded: dict[str, Library] = {}  # gevent may patch the child, which then needs a new TLS context
         self._loading = _threads.Lock()
+
+    def loaded(self, name: str) -> Library | None:
+        """The library if it is loaded, and no test has replaced its module since."""
+        _fork.notice()
+        library = self._loaded.get(name)
+        return library if library and library.module is sys.modules.get(name) else None
 
     def load(self, name: str) -> Library:
         """Blocks. A service's first requests arrive together, and only one of them does the work."""
         with self._loading:
-            if name not in self.loaded:
-                self.loaded[name] = Library(name)
-            return self.loaded[name]
+            library = self._loaded[name] = self.loaded(name) or Library(name)
+            return library
 
 
 libraries = _Libraries()

@@ -146,7 +146,7 @@ async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | Asyn
     client: Any = None
     try:
         library = await load_library(asked.provider.name)
-        client = await provider_client(library, asked, await _key(library, asked, vault))
+        client = provider_client(library, asked, await _key(library, asked, vault))
         if asked.provider.name == "anthropic":
             _genai.check_anthropic()
         with _genai.calling(service_host(asked.base_url)):
@@ -194,7 +194,7 @@ async def _key(library: Library, asked: Question, vault: AsyncVaultClient | None
             "the key is not a valid HTTP header value: store it without line breaks or surrounding spaces", path=asked.secret
         )
     url, body = asked.provider.exchange(await vault.cloud_token(asked.secret), asked.base_url)
-    http = await http_client(library, asked, url)  # the library's own exchange would heed the environment
+    http = http_client(library, url)  # the library's own exchange would heed the environment
     answer = await http.post(url, json=body, timeout=asked.timeout)
     if answer.status_code != 200:
         raise asked.not_trusted(answer.status_code)

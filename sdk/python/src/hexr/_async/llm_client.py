@@ -1,46 +1,38 @@
-"""The clients for one call of hexr_llm. They borrow their connections, so they must not be closed."""
+"""The clients for one call of hexr_llm. A connection closes with its response, so they need no closing."""
 
 from __future__ import annotations
 
-from importlib import import_module
 from typing import Any
 
 from .. import _tasks
 from .._llm import Question
 from .._llm_http import configured, proxy_for
 from .._llm_libraries import Library, libraries
-from .._llm_pools import AsyncPools, Pool
 from .._startup import ENVIRONMENT
 
 _CONNECT_TIMEOUT = 10.0  # seconds
 
-_pools = AsyncPools()
-
 
 async def load_library(name: str) -> Library:
-    return libraries.loaded.get(name) or await _tasks.in_thread(libraries.load, name)
+    return libraries.loaded(name) or await _tasks.in_thread(libraries.load, name)
 
 
-async def http_client(library: Library, asked: Question, url: str) -> Any:
-    """The role's client of httpx for that URL."""
-    proxy = proxy_for(url)
-
-    def new_pool() -> Pool:
-        transport = configured(library.httpx.AsyncHTTPTransport, proxy=proxy, **library.pool_options)
-        return Pool(library.module.DefaultAsyncHttpxClient, transport)
-
-    pool = await _pools.get((asked.provider.name, asked.role, proxy), new_pool)
-    return pool.client
+def http_client(library: Library, url: str) -> Any:
+    """A client of httpx for that URL, which asks the environment for nothing."""
+    transport = None
+    if library.httpx is not None:  # without a transport, anthropic 0.100 reads the environment's proxies despite trust_env
+        transport = configured(library.httpx.AsyncHTTPTransport, proxy=proxy_for(url), **library.transport_options)
+    return library.module.DefaultAsyncHttpxClient(transport=transport, follow_redirects=False, trust_env=False)
 
 
-async def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
+def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
     """A client of the provider's library that heeds no change of the environment since hexr was imported."""
-    module: Any = import_module(asked.provider.name)  # a test may have replaced it since it was loaded
+    module = library.module
     make = module.AsyncOpenAI if asked.provider.name == "openai" else module.AsyncAnthropic
-    http = await http_client(library, asked, asked.base_url)
+    http = http_client(library, asked.base_url)
     # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
     is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]
-    timeout = library.httpx.Timeout(asked.timeout, connect=_CONNECT_TIMEOUT) if is_long else asked.timeout
+    timeout = module.Timeout(asked.timeout, connect=_CONNECT_TIMEOUT) if is_long else asked.timeout
     client = make(**key, base_url=asked.base_url, timeout=timeout, http_client=http)
     client._platform = library.platform  # each new asynchronous client would look it up in a thread
     # The library has just read these from the environment, and has no option against that.

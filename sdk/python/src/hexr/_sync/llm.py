@@ -195,7 +195,7 @@ def _key(library: Library, asked: Question, vault: VaultClient | None) -> dict[s
             "the key is not a valid HTTP header value: store it without line breaks or surrounding spaces", path=asked.secret
         )
     url, body = asked.provider.exchange(vault.cloud_token(asked.secret), asked.base_url)
-    http = http_client(library, asked, url)  # the library's own exchange would heed the environment
+    http = http_client(library, url)  # the library's own exchange would heed the environment
     answer = http.post(url, json=body, timeout=asked.timeout)
     if answer.status_code != 200:
         raise asked.not_trusted(answer.status_code)

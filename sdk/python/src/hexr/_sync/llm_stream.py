@@ -58,7 +58,7 @@ def _pieces(asked: Question, library: Any, response: Any, whole: list[str]) -> G
     chunks: list[str] = []  # as JSON, which is far smaller than the library's objects
     has_text, stop_reason = False, ""
     try:
-        yield ""  # for stream_of: only a generator that has started gives its connection back when it is dropped
+        yield ""  # for stream_of: only a generator that has started closes its connection when it is dropped
         for part in response:
             if asked.provider.completes(part):
                 failed = None

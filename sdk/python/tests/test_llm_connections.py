@@ -1,14 +1,12 @@
-"""hexr_llm keeps its connections, and nothing else, between calls."""
+"""hexr_llm keeps no connection, key or cookie between calls."""
 
 from __future__ import annotations
 
 import asyncio
-import gc
 import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 from unittest.mock import MagicMock
@@ -17,12 +15,11 @@ import pytest
 import trio
 import uvloop
 
-from hexr import AsyncVaultClient, VaultClient, async_hexr_llm, hexr_agent, hexr_llm
-from hexr._sync import llm_client
+from hexr import AsyncVaultClient, HexrError, VaultClient, async_hexr_llm, hexr_llm
 
-from .conftest import PROVIDERS, BecomeFn, eventually
+from .conftest import PROVIDERS, eventually
 from .fakes import Provider, certified, provider
-from .test_processes import in_child
+from .test_leaks import SENTINEL, dump
 
 RUNNERS = {"asyncio": lambda main: asyncio.run(main()), "uvloop": lambda main: uvloop.run(main()), "trio": trio.run}
 
@@ -49,51 +46,21 @@ async def ask_twice(server: Provider) -> None:
 
 
 @pytest.mark.parametrize("name", PROVIDERS)
-def test_calls_share_a_connection_but_no_key_or_cookie(vault: VaultClient, server: Provider, name: str) -> None:
+def test_calls_share_no_connection_key_or_cookie(vault: VaultClient, server: Provider, name: str) -> None:
     hexr_llm(**question(server, name))
     vault.put("KEY", "sk-second")
     hexr_llm(**question(server, name))
     headers = str(server.requests[1].headers)
-    assert connections(server) == [0, 0]
+    assert connections(server) == [0, 1]
+    eventually(lambda: len(server.closed) == 2)
     assert [word in headers for word in ("sk-second", "sk-first", "cookie")] == [True, False, False]
 
 
-def test_roles_share_no_connection(server: Provider, become: BecomeFn, agent: str) -> None:
-    become(f"{agent}/reader,{agent}/writer")
-    tenant, name = agent.split("/")
-    for role in ("reader", "writer") * 2:
-        hexr_agent(name, tenant, role)(lambda: hexr_llm(**question(server)))()
-    assert connections(server) == [0, 1, 0, 1]
-
-
-def test_a_child_connects_again_and_leaves_its_parents_connection_open(server: Provider) -> None:
-    hexr_llm(**question(server))
-    in_child(lambda: hexr_llm(**question(server)).text)
-    hexr_llm(**question(server))
-    assert connections(server) == [0, 1, 0]
-
-
 @pytest.mark.parametrize("run", RUNNERS.values(), ids=list(RUNNERS))
-def test_each_event_loop_closes_its_own_connection(server: Provider, run: Callable[..., None]) -> None:
-    for _ in range(2):
-        run(lambda: ask_twice(server))
-    assert connections(server) == [0, 0, 1, 1]
+def test_asynchronous_calls_close_their_connections(server: Provider, run: Callable[..., None]) -> None:
+    run(lambda: ask_twice(server))
+    assert connections(server) == [0, 1]
     eventually(lambda: len(server.closed) == 2)
-
-
-@pytest.mark.filterwarnings("ignore::ResourceWarning")
-def test_a_loop_that_was_not_shut_down_leaks_no_connection(server: Provider) -> None:
-    for _ in range(2):
-        loop = asyncio.new_event_loop()
-        loop.run_until_complete(ask_twice(server))
-        loop.close()
-    del loop
-
-    def collected() -> bool:
-        gc.collect()
-        return len(server.closed) == 2
-
-    eventually(collected)
 
 
 def test_a_stream_that_nobody_reads_gives_up_its_connection(server: Provider) -> None:
@@ -101,20 +68,47 @@ def test_a_stream_that_nobody_reads_gives_up_its_connection(server: Provider) ->
     eventually(lambda: server.closed)
 
 
-def test_a_stream_may_be_collected_inside_its_pool(server: Provider) -> None:
-    stream = hexr_llm(**question(server), stream=True)
-    with ExitStack() as inside:
-        for pool in llm_client._pools._pools.values():
-            inside.enter_context(pool.transport._pool._optional_thread_lock)
-        del stream
-    eventually(lambda: server.closed)
+def test_a_patched_http_client_counts_after_a_call(server: Provider, monkeypatch: pytest.MonkeyPatch) -> None:
+    hexr_llm(**question(server))
+    monkeypatch.setattr("openai.DefaultHttpxClient", MagicMock(side_effect=RuntimeError))
+    with pytest.raises(HexrError, match="RuntimeError"):
+        hexr_llm(**question(server))
+    assert len(server.requests) == 1
+
+
+@pytest.mark.parametrize("prompt", ["Hi", [1]], ids=["refused", "invalid"])
+def test_no_traceback_shows_the_base_url(server: Provider, monkeypatch: pytest.MonkeyPatch, prompt: Any) -> None:
+    """One from `hexrd run` has a password in its path."""
+    monkeypatch.setattr("hexr._llm.OpenAI.base_url", f"{server.url}/{SENTINEL}/api.openai.com/v1")
+    server.status = 401
+    with pytest.raises(HexrError, match="401|prompt must be") as failed:
+        hexr_llm(provider="openai", model="m", prompt=prompt, secret="KEY")
+    assert SENTINEL not in dump(failed.value, ours_only=True)
+
+
+MOCKED_FIRST = """
+import sys
+from unittest.mock import MagicMock
+from hexr import hexr_llm
+
+sys.modules["openai"] = mock = MagicMock()
+mock.OpenAI().chat.completions.create().choices[0].message.content = "mocked"
+print(hexr_llm(provider="openai", model="m", prompt="Hi", secret="KEY", base_url=sys.argv[1]))
+"""
+
+
+def test_a_mocked_library_needs_no_earlier_call(server: Provider) -> None:
+    done = subprocess.run([sys.executable, "-c", MOCKED_FIRST, server.url], capture_output=True, text=True, timeout=240)
+    assert (done.stdout, done.stderr, server.requests) == ("mocked\n", "", [])
 
 
 def test_a_stubbed_library_sends_nothing(server: Provider, monkeypatch: pytest.MonkeyPatch) -> None:
     hexr_llm(**question(server))
-    monkeypatch.setitem(sys.modules, "openai", stub := MagicMock())
-    hexr_llm(**question(server), stream=True)
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "openai", stub := MagicMock())
+        hexr_llm(**question(server), stream=True)
     assert stub.OpenAI.called and len(server.requests) == 1
+    assert hexr_llm(**question(server)).text == "All is well."
 
 
 FIRST_REQUESTS = """
@@ -162,7 +156,6 @@ def test_a_process_loads_once_off_the_loop_and_exits_quietly(vault: VaultClient,
         command = [sys.executable, "-W", "error::ResourceWarning", "-c", FIRST_REQUESTS, name]
         done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=240)
     assert (done.stdout.splitlines(), done.stderr) == (["import in a thread", "parse in a thread", *["span"] * 6], "")
-    assert connections(proxy)[-1] == connections(proxy)[-2]
 
 
 def test_a_mocked_vault_needs_no_identity() -> None:

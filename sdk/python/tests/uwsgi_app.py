@@ -1,0 +1,36 @@
+"""A service that uses the SDK at import, before uWSGI forks its workers. Run by release_uwsgi.py."""
+
+from __future__ import annotations
+
+import os
+
+from flask import Flask
+
+from hexr import VaultClient, hexr_llm
+
+application = Flask(__name__)
+kept, cached = VaultClient(), VaultClient(cache_ttl=3600)
+
+
+@application.get("/ask/<path>")
+def ask(path: str) -> list[str]:
+    with VaultClient() as own:
+        return [own.get(path), kept.get_many([path])[path], hexr_llm(provider="openai", model="gpt-4o", prompt=path).text]
+
+
+@application.get("/cached")
+def read_cached() -> dict[str, object]:
+    secret = cached.get_secret("ROTATED")
+    return {"worker": os.getpid(), "value": secret.reveal(), "is_cached": cached.get_secret("ROTATED") is secret}
+
+
+@application.get("/rotate")
+def rotate() -> list[int]:
+    return [kept.rotate("ROTATED", lambda: "new").version]
+
+
+for number in range(int(os.environ["SECRETS"])):
+    kept.put(f"K{number}", f"value of K{number}")
+kept.put("ROTATED", "old")
+ask("K0")
+read_cached()
