@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import ssl
 import subprocess
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
-from hexr import IdentityError, VaultClient, _identity
+from hexr import AsyncVaultClient, IdentityError, VaultClient, _identity
+from hexr._api import Request
+from hexr._net.connection import Connection
 from hexr._workload import fetch
 from hexr.testing import DevCluster
 
@@ -82,6 +89,64 @@ def test_replaced_files_are_read_again(tmp_path: Path, cluster: DevCluster) -> N
     write(tmp_path, cluster, "replaced/bot")
     with VaultClient(tenant="replaced") as vault:
         assert not vault.exists("K")
+
+
+def sign_again(directory: Path, ca_key: Path | None = None, age: timedelta = timedelta(0)) -> None:
+    """Replaces CERT with a copy of that age. Without a key, it comes from a CA that the nodes do not trust."""
+    key = (
+        serialization.load_pem_private_key(ca_key.read_bytes(), None) if ca_key else ec.generate_private_key(ec.SECP256R1())
+    )
+    old = x509.load_pem_x509_certificate((directory / "CERT").read_bytes())
+    new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), x509.random_serial_number())
+    new = new.not_valid_before(datetime.now(UTC) - age).not_valid_after(old.not_valid_after_utc)
+    for extension in old.extensions:
+        new = new.add_extension(extension.value, extension.critical)
+    (directory / "CERT").write_bytes(new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+def test_a_certificate_of_the_new_ca_is_used_at_once(tmp_path: Path, cluster: DevCluster, agent: str, kind: str) -> None:
+    sign_again(tmp_path)
+    with pytest.raises(IdentityError, match="NO_IDENTITY"):
+        VaultClient().put("K", "v")
+    write(tmp_path, cluster, agent)
+    version = VaultClient().put("K", "v") if kind == "sync" else asyncio.run(AsyncVaultClient().put("K", "v"))
+    assert version == 1
+
+
+@pytest.mark.parametrize("first", ["call", "watch"])
+def test_the_successor_of_a_revoked_certificate_is_used(tmp_path: Path, cluster: DevCluster, agent: str, first: str) -> None:
+    ca_key = cluster.issuer.parent / "ca" / "ca-key.pem"
+    sign_again(tmp_path, ca_key, age=timedelta(hours=2))
+    with VaultClient() as vault, vault.watch() as changes:
+        sign_again(tmp_path, ca_key)
+        done = cluster.run("/hexr/operator/ann", cluster.program, "block", f"agent/{agent}", "--issued-before=1h")
+        assert done.returncode == 0, done.stderr
+        if first == "call":
+            vault.put("K", "v")
+        else:
+            subprocess.run([cluster.program, "put", "K"], input=b"v", check=True)
+        assert next(changes).path == "K"
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize(("keeps_changing", "tries"), [(False, 1), (True, 2)])
+def test_only_a_changed_certificate_gets_one_more_try(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, keeps_changing: bool, tries: int
+) -> None:
+    sent, send = [], Connection.send
+
+    def count(connection: Connection, request: Request[object]) -> None:
+        sent.append(request)
+        if keeps_changing:
+            sign_again(tmp_path)
+        send(connection, request)
+
+    sign_again(tmp_path)
+    monkeypatch.setattr(Connection, "send", count)
+    with pytest.raises(IdentityError, match="NO_IDENTITY"):
+        VaultClient().get("REFUSED")
+    assert sum(request.path == "REFUSED" for request in sent) == tries
 
 
 @pytest.mark.parametrize(

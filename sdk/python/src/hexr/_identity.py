@@ -8,7 +8,6 @@ is seen before the SVID expires, and a changed bundle within a minute of use.
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import math
 import os
 import threading
@@ -134,6 +133,16 @@ class Source:
         fetched = self._fetched
         if fetched is not None and not fetched.refused:
             self._fetched = replace(fetched, refused=True, taken_for={}, denied=set())
+
+    def has_replaced(self, svid: Svid, deadline: float) -> bool:
+        """Reads the certificate files again, directly or through `hexrd run`, and reports whether that SVID has a successor."""
+        if self._issuer not in (Issuer.FILES, Issuer.RUN):
+            return False
+        try:
+            current = self._fetch_now(self._fetched, deadline).svids.get(svid.spiffe_id)
+        except HexrError:
+            return False
+        return current is not None and current.chain != svid.chain
 
     def forked(self) -> None:
         self._fetched = None
@@ -323,9 +332,8 @@ def _usable(svids: list[Svid]) -> Fetched | None:
 def _svid(raw: Raw, known: Mapping[str, Svid]) -> Svid:
     from ._tls import client_context
 
-    digest = hashlib.sha256(raw.chain + raw.authorities).digest()
     same = known.get(raw.spiffe_id)
-    if same is not None and same.digest == digest:
+    if same is not None and (same.chain, same.authorities) == (raw.chain, raw.authorities):
         return same
     tls = client_context(raw.chain, raw.key, raw.authorities)
-    return Svid(raw.spiffe_id, raw.cluster_domain, tls, raw.expires, digest)
+    return Svid(raw.spiffe_id, raw.cluster_domain, tls, raw.expires, raw.chain, raw.authorities)

@@ -24,7 +24,8 @@ class Svid:
     cluster_domain: str  # the trust domain of the nodes that it is for
     tls: ssl.SSLContext
     expires: float  # Unix time
-    digest: bytes  # of what it was made of
+    chain: bytes = field(repr=False)
+    authorities: bytes = field(repr=False)
 
 
 @dataclass(frozen=True)

@@ -63,6 +63,8 @@ class AsyncTransport(BaseTransport):
                 result = busy(request.path)
             if not isinstance(result, HexrError):
                 return result
+            if await has_new_certificate(result, tries, tries.deadline):
+                continue
             try:
                 pause = tries.pause(result)
             except HexrError as err:
@@ -118,7 +120,7 @@ class AsyncTransport(BaseTransport):
             svid = choose() if source.ready(self.declared) else await in_role_thread(self.declared, tries.deadline, choose)
         except HexrError as err:
             return err.with_traceback(None)
-        self.svid = svid
+        self.svid = tries.svid = svid
         tries.begin()
         return self.cluster.pool(svid)
 
@@ -129,6 +131,16 @@ class AsyncTransport(BaseTransport):
 
     def forked(self) -> None:
         self.budget, self._free = Budget(), _tasks.Semaphore(CALLS)
+
+
+async def has_new_certificate(err: HexrError, tries: Tries, deadline: float = math.inf) -> bool:
+    """Whether a node refused a certificate that has been replaced since, as after a change of the CA or a revocation.
+    That is true at most once for a call."""
+    if err.reason not in ("NO_IDENTITY", "BLOCKED") or tries.svid is None or tries.has_reread_certificate:
+        return False
+    tries.has_reread_certificate = True
+    source = _identity.used_source()
+    return source is not None and await _tasks.in_thread(source.has_replaced, tries.svid, deadline)
 
 
 async def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:

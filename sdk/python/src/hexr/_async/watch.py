@@ -15,7 +15,7 @@ from .._net.nodes import Nodes
 from .._net.wire import NO_ANSWER, failure
 from .._spiffe import Declared
 from ..errors import HexrError
-from .transport import AsyncTransport, complete
+from .transport import AsyncTransport, complete, has_new_certificate
 
 
 class AsyncWatch:
@@ -43,6 +43,7 @@ class AsyncWatch:
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
         self._transport = AsyncTransport(Cluster(nodes.copy()), declared, timeout, _whoami.ask)
         self._state = WatchState(query, self._transport, after, bookmarks)
+        self._tries = self._transport.tries()  # of the latest stream
         self._closed = _tasks.Event()
         self._ahead: Change | None = None  # came while it was entered
         self._forget()
@@ -126,7 +127,7 @@ class AsyncWatch:
     async def _recover(self, err: HexrError) -> None:
         """Leaves a stream that has failed, and waits for the next try. Raises err if there is none."""
         self._drop()
-        if not self._closed.is_set():
+        if not self._closed.is_set() and not await has_new_certificate(err, self._tries):
             pause = self._state.pause(err)
             if self._stalled is not None and self._state.is_stalled():
                 self._stalled(err)
@@ -135,7 +136,8 @@ class AsyncWatch:
     async def _read(self) -> HexrError | None:
         """Waits for what a node sends."""
         if self._connection is None:
-            opened = await self._transport.open(*self._state.request(), SILENCE)
+            request, self._tries = self._state.request()
+            opened = await self._transport.open(request, self._tries, SILENCE)
             if isinstance(opened, HexrError):
                 return opened
             self._connection = opened

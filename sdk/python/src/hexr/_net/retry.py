@@ -8,6 +8,7 @@ import threading
 import time
 
 from .._api import NOT_A_NODE, NOT_REACHED, OUTCOME_UNKNOWN
+from .._svids import Svid
 from ..errors import HexrError, InvalidRequestError, NotFoundError, ThrottledError, UnavailableError, VersionConflictError
 from .nodes import Nodes
 
@@ -86,6 +87,8 @@ class Tries:
         self._stayed = False
         self._no_leader: HexrError | None = None
         self.epoch: int | None = None  # of the current try's connection, once it has one
+        self.svid: Svid | None = None  # of the latest try that had one
+        self.has_reread_certificate = False
 
     def begin(self) -> None:
         """A try begins. The time that the first one waited for its turn and its SVID says nothing about the cluster."""

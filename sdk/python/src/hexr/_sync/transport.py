@@ -64,6 +64,8 @@ class Transport(BaseTransport):
                 result = busy(request.path)
             if not isinstance(result, HexrError):
                 return result
+            if has_new_certificate(result, tries, tries.deadline):
+                continue
             try:
                 pause = tries.pause(result)
             except HexrError as err:
@@ -119,7 +121,7 @@ class Transport(BaseTransport):
             svid = choose() if source.ready(self.declared) else in_role_thread(self.declared, tries.deadline, choose)
         except HexrError as err:
             return err.with_traceback(None)
-        self.svid = svid
+        self.svid = tries.svid = svid
         tries.begin()
         return self.cluster.pool(svid)
 
@@ -130,6 +132,16 @@ class Transport(BaseTransport):
 
     def forked(self) -> None:
         self.budget, self._free = Budget(), _threads.Semaphore(CALLS)
+
+
+def has_new_certificate(err: HexrError, tries: Tries, deadline: float = math.inf) -> bool:
+    """Whether a node refused a certificate that has been replaced since, as after a change of the CA or a revocation.
+    That is true at most once for a call."""
+    if err.reason not in ("NO_IDENTITY", "BLOCKED") or tries.svid is None or tries.has_reread_certificate:
+        return False
+    tries.has_reread_certificate = True
+    source = _identity.used_source()
+    return source is not None and _threads.in_thread(source.has_replaced, tries.svid, deadline)
 
 
 def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:

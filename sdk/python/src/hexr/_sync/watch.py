@@ -16,7 +16,7 @@ from .._net.nodes import Nodes
 from .._net.wire import NO_ANSWER, failure
 from .._spiffe import Declared
 from ..errors import HexrError
-from .transport import Transport, complete
+from .transport import Transport, complete, has_new_certificate
 
 
 class Watch:
@@ -44,6 +44,7 @@ class Watch:
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
         self._transport = Transport(Cluster(nodes.copy()), declared, timeout, _whoami.ask)
         self._state = WatchState(query, self._transport, after, bookmarks)
+        self._tries = self._transport.tries()  # of the latest stream
         self._closed = _threads.Event()
         self._ahead: Change | None = None  # came while it was entered
         self._forget()
@@ -127,7 +128,7 @@ class Watch:
     def _recover(self, err: HexrError) -> None:
         """Leaves a stream that has failed, and waits for the next try. Raises err if there is none."""
         self._drop()
-        if not self._closed.is_set():
+        if not self._closed.is_set() and not has_new_certificate(err, self._tries):
             pause = self._state.pause(err)
             if self._stalled is not None and self._state.is_stalled():
                 self._stalled(err)
@@ -136,7 +137,8 @@ class Watch:
     def _read(self) -> HexrError | None:
         """Waits for what a node sends."""
         if self._connection is None:
-            opened = self._transport.open(*self._state.request(), SILENCE)
+            request, self._tries = self._state.request()
+            opened = self._transport.open(request, self._tries, SILENCE)
             if isinstance(opened, HexrError):
                 return opened
             self._connection = opened
