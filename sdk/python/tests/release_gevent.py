@@ -14,6 +14,8 @@ import pytest
 
 from hexr import VaultClient
 
+from .test_small_pipes import PADDED_SVID
+
 PATCH = "from gevent import monkey; monkey.patch_all()\n"
 
 # A request starts the greenlets itself, so that they overlap on any machine.
@@ -113,6 +115,11 @@ def test_background_work_stops_in_a_forked_child(vault: VaultClient) -> None:
     """Greenlets survive a fork, unlike threads. The cache and the Rotator have one each, and another may be connecting."""
     done = subprocess.run([sys.executable, "-c", PATCH + FORK], capture_output=True, text=True, timeout=240)
     assert (done.stdout, done.stderr) == ("True True value\n", "")
+
+
+def test_an_svid_may_be_larger_than_a_pipe(vault: VaultClient) -> None:
+    done = subprocess.run([sys.executable, "-c", PATCH + PADDED_SVID], capture_output=True, text=True, timeout=240)
+    assert (done.stdout, done.stderr) == ("False\n", "")
 
 
 THREAD_POOL = """

@@ -6,6 +6,7 @@ Whatever waits must therefore look up its means of waiting when it waits.
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import contextvars
 import inspect
@@ -19,7 +20,7 @@ from concurrent.futures import Future
 from importlib import import_module
 from typing import Any, TypeVar
 
-from . import _fork
+from . import _fork, _loaded
 
 T = TypeVar("T")
 
@@ -57,6 +58,13 @@ def start(name: str, function: Callable[[], object]) -> None:
         Thread(target=function, name=name, daemon=True).start()
     except RuntimeError:
         function()
+
+
+def start_native(function: Callable[[], object]) -> None:
+    """Runs a function in a thread that continues while its caller blocks in C, which a greenlet would not."""
+    monkey = _loaded.module("gevent.monkey")
+    start_thread = monkey.get_original("_thread", "start_new_thread") if monkey else _thread.start_new_thread
+    start_thread(function, ())
 
 
 def hub() -> Any:

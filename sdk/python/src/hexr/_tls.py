@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 import ssl
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
-from . import _fork
+from . import _fork, _threads
 
 
 def client_context(chain: bytes, key: bytes, authorities: bytes) -> ssl.SSLContext:
@@ -52,17 +52,42 @@ class _Object(ssl.SSLObject):
 def _in_memory(content: bytes) -> Generator[str]:
     """A name for the content, for as long as ssl, which takes nothing but names, needs it."""
     if hasattr(os, "memfd_create"):
-        fd = os.memfd_create("hexr", os.MFD_CLOEXEC)
-        writer, name = os.dup(fd), f"/proc/self/fd/{fd}"
-    else:  # a pipe, which can be read once; its buffer is larger than any key
-        fd, writer = os.pipe()
-        name = f"/dev/fd/{fd}"
-    try:
-        with os.fdopen(writer, "wb") as file:
+        with open(os.memfd_create("hexr", os.MFD_CLOEXEC), "wb") as file:
             file.write(content)
-        yield name
-    finally:
-        os.close(fd)
+            file.flush()
+            yield f"/proc/self/fd/{file.fileno()}"
+    else:
+        with _in_pipe(content) as name:
+            yield name
+
+
+@contextmanager
+def _in_pipe(content: bytes) -> Generator[str]:
+    """The name can be read once."""
+    reader, writer = os.pipe()
+    with open(reader, "rb") as pipe:
+        _feed(writer, content)
+        try:
+            yield f"/dev/fd/{reader}"
+        finally:
+            pipe.read()  # lets the writer finish if OpenSSL stopped early, and waits for it
+
+
+def _feed(writer: int, content: bytes) -> None:
+    """Writes to an empty pipe and closes it, without waiting for its reader. A thread writes what does not fit:
+    on a Mac that is short of pipe memory, a pipe holds only 512 bytes."""
+
+    def write_rest() -> None:
+        with pipe:
+            pipe.write(rest)
+
+    with ExitStack() as unless_handed_over:
+        pipe = unless_handed_over.enter_context(open(writer, "wb"))
+        os.set_blocking(writer, False)
+        if rest := content[os.write(writer, content) :]:
+            os.set_blocking(writer, True)
+            _threads.start_native(write_rest)
+            unless_handed_over.pop_all()
 
 
 def peer_ids(peer: Mapping[str, Any] | None) -> list[str]:
