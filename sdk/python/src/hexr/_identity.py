@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from . import _context, _fork, _issuer, _rolesfile, _threads
+from . import _context, _descriptors, _fork, _issuer, _rolesfile, _threads
 from ._api import NOT_REACHED
 from ._arrivals import Arrivals
 from ._config import HOW_TO_RUN
@@ -40,6 +40,7 @@ _SAID = {
     "MISSING": "no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: check that its server is running and its socket is "
     f"mounted. On a developer's machine, {HOW_TO_RUN}",
     "DENIED": "the SPIFFE Workload API has no SVID for this process: check that it is registered (selectors, user, container)",
+    "NO_DESCRIPTORS": _descriptors.EXHAUSTED,
     "SILENT": "the SPIFFE Workload API did not respond in time: check that its server is healthy",
     "UNUSABLE": "the SPIFFE Workload API returned an invalid SVID or bundle",
     "NOT_FEDERATED": "the SPIFFE Workload API has no bundle for the trust domain in HEXR_TRUST_DOMAIN: check that this process's "
@@ -312,7 +313,9 @@ def _fetch(origin: _Origin, timeout: float, cluster_domain: str, known: Mapping[
         return raws
     try:
         return [_svid(raw, known) for raw in raws]
-    except (OSError, ValueError):  # ssl.SSLError is an OSError
+    except (OSError, ValueError) as err:  # ssl.SSLError is an OSError
+        if _descriptors.exhausted(err):
+            return IdentityError(_descriptors.EXHAUSTED)
         return IdentityError(_SAID["UNUSABLE"] if isinstance(origin, str) else _UNUSABLE_FILES)
 
 

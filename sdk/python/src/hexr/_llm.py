@@ -13,7 +13,7 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _llm_chunks, _llm_errors
+from . import _descriptors, _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
 from ._extras import install_command
@@ -253,6 +253,8 @@ class Question:
             argument = _llm_errors.refused_argument(err, self.options)
             return InvalidRequestError(f"the client library does not accept these arguments{argument}")
         kind, status = type(err).__qualname__, getattr(err, "status_code", 0)
+        if not status and _descriptors.exhausted(err):
+            return ProviderError(_descriptors.EXHAUSTED, status=0, kind=kind)
         request_id = str(getattr(err, "request_id", "") or "")
         ignored = "".join(f"; {variable} changed after hexr was imported, and is not used" for variable in changed())
         code, parameter = _llm_errors.code(err, client), _llm_errors.refused_parameter(err, client, self.options)

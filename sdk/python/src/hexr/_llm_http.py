@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
+from . import _descriptors
 from ._llm_trust import tls_context
 from ._startup import ENVIRONMENT, LOCAL_URLS
 from .errors import InvalidRequestError
@@ -37,6 +38,8 @@ def configured(make: Callable[..., Any], **arguments: Any) -> Any:
     try:
         return make(**arguments)
     except (ImportError, OSError, ValueError) as err:
+        if _descriptors.exhausted(err):
+            raise
         kind = type(err).__name__  # its text may quote a proxy's password
     raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
 

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from . import _fork
+from . import _descriptors, _fork
 from ._spiffe import trust_domain
 
 _HEADERS = [
@@ -44,6 +44,7 @@ class Failure(enum.Enum):
 
     MISSING = enum.auto()  # nobody listens there
     DENIED = enum.auto()  # it knows no SVID for this process
+    NO_DESCRIPTORS = enum.auto()
     SILENT = enum.auto()
     UNUSABLE = enum.auto()
     NOT_FEDERATED = enum.auto()  # it has no authorities for the nodes' trust domain
@@ -70,8 +71,8 @@ def fetch(address: str, timeout: float, cluster_domain: str = "") -> list[Raw] |
             sock.settimeout(timeout)
             sock.connect(path)
             message = _ask(sock, timeout)
-    except OSError:
-        return Failure.MISSING
+    except OSError as err:
+        return Failure.NO_DESCRIPTORS if _descriptors.exhausted(err) else Failure.MISSING
     return _parse(message, cluster_domain) if isinstance(message, bytes) else message
 
 

@@ -23,6 +23,7 @@ class Lookup:
 
     def __init__(self, address: Address) -> None:
         self.records: list[Address] = []  # stays empty if the lookup fails
+        self.error: OSError | None = None
         self.done, self._signal = socket.socketpair()  # done becomes readable; the caller closes it
         _threads.start("hexr-lookup", lambda: self._resolve(*address))
 
@@ -30,5 +31,7 @@ class Lookup:
         with self._signal, contextlib.suppress(OSError):
             try:
                 self.records = [(str(info[4][0]), port) for info in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
+            except OSError as err:
+                self.error = err.with_traceback(None)
             finally:
                 self._signal.shutdown(socket.SHUT_WR)  # closing is not enough if a forked child has a copy

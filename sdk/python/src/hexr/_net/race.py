@@ -41,6 +41,7 @@ class Race:
         self._winner: Connection | None = None
         self._cancelled = False
         self._untrusted: ssl.SSLCertVerificationError | None = None
+        self._start_error: OSError | None = None  # why the latest attempt could not start
         # A nearby node that keeps refusing calls must not win every race against distant ones.
         self._turn = FIRST_TURN * 2.0 ** min(max(nodes.failures - 1, 0), 3)
 
@@ -66,7 +67,7 @@ class Race:
 
     def why_no_winner(self) -> OSError:
         """Any thread may ask."""
-        return self._untrusted or (TimeoutError() if self._attempts else ConnectionError())
+        return self._untrusted or (TimeoutError() if self._attempts else self._start_error or ConnectionError())
 
     def cancel(self) -> None:
         """Makes run return after its current wait. Any thread may call it."""
@@ -92,6 +93,7 @@ class Race:
             self._wait(_LIMIT, lookup.done)
         if self._is_over():
             return ()
+        self._start_error = lookup.error
         self._nodes.note(address, accepted=bool(lookup.records))
         return self._nodes.resolved(address, lookup.records)
 
@@ -101,9 +103,11 @@ class Race:
             self._attempts.pop().stream.close()
         try:
             attempt = _Attempt(Stream(record, self._svid), address, record, time.monotonic() + _LIMIT)
-        except OSError:
+        except OSError as err:
+            self._start_error = err.with_traceback(None)
             self._nodes.note(record, accepted=False)
             return
+        self._start_error = None
         self._attempts.append(attempt)
         while attempt in self._attempts and not self._is_over():
             if not self._poll(attempt.stream.active_at + self._turn):  # so this process's own delays do not count

@@ -8,6 +8,7 @@ from typing import Protocol, TypeVar
 
 import h11
 
+from .. import _descriptors
 from .._api import NOT_A_NODE, NOT_REACHED, Request
 from .._identity import source
 from .._spiffe import Declared
@@ -90,9 +91,7 @@ def failure(err: Exception, path: str) -> HexrError:
             path=path,
         )
     what = "did not respond in time" if isinstance(cause, TimeoutError) else "can't be reached"
-    return UnavailableError(
-        f"a node {what}: check the addresses in HEXR_ADDR, and that the nodes are running",
-        code="UNAVAILABLE",
-        reason=NOT_REACHED if unsent else "",
-        path=path,
-    )
+    text = f"a node {what}: check the addresses in HEXR_ADDR, and that the nodes are running"
+    if _descriptors.exhausted(cause):
+        text = _descriptors.EXHAUSTED
+    return UnavailableError(text, code="UNAVAILABLE", reason=NOT_REACHED if unsent else "", path=path)
