@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
+import faulthandler
 import gc
 import os
 import signal
 import socket
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
+
+import anyio.to_thread
 
 from hexr import AsyncVaultClient, VaultClient, _fork, _identity
 from hexr._net.cluster import shared
@@ -33,10 +37,24 @@ def holding(*locks: Any) -> Iterator[None]:
             list(other.map(lambda lock: lock.release(), locks))
 
 
+def await_idle_threads() -> None:
+    """Nothing can repair a child if a thread was waiting for the GIL at the fork, or was exiting inside OpenSSL."""
+    while True:
+        time.sleep(0.01)
+        frames = sys._current_frames()
+        is_exiting = sys.platform == "linux" and len(os.listdir("/proc/self/task")) > len(frames)
+        del frames[threading.get_ident()]
+        if not is_exiting and all(frame.f_code.co_name in ("select", "wait", "_worker") for frame in frames.values()):
+            return
+
+
 def in_child(check: Callable[[], object]) -> None:
     """Fails if the check raises or hangs in a child."""
-    child = ctypes.PyDLL(None).fork()  # PyDLL keeps the GIL, so that no other thread has it
+    fork = ctypes.PyDLL(None).fork  # PyDLL keeps the GIL, so that no other thread has it
+    await_idle_threads()
+    child = fork()
     if child == 0:
+        faulthandler.register(signal.SIGALRM, chain=True)
         signal.alarm(60)
         sys.setswitchinterval(1e-5)
         try:
@@ -84,6 +102,7 @@ def concurrent_first_calls() -> None:
 
 
 def asynchronous_client() -> None:
+    asyncio.run(anyio.to_thread.run_sync(int))  # leaves an idle worker in anyio's pool
     vault = AsyncVaultClient()
     asyncio.run(vault.put("K", "v"))
     inherited = sockets()

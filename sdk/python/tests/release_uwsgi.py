@@ -9,6 +9,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
@@ -71,7 +72,7 @@ def await_cached(url: str, value: str) -> None:
 
 def test_every_response_belongs_to_its_request(url: str) -> None:
     paths = [f"K{number}" for number in range(SECRETS)]
-    answers = get_together([f"{url}/ask/{path}" for path in paths])
+    answers = get_together([f"{url}/{route}/{path}" for route, path in zip(cycle(["ask", "ask-async"]), paths)])
     assert answers == [[f"value of {path}", f"value of {path}", path] for path in paths]
 
 

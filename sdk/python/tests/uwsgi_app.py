@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 
 from flask import Flask
 
-from hexr import VaultClient, hexr_llm
+from hexr import AsyncVaultClient, VaultClient, async_hexr_llm, hexr_llm
 
 application = Flask(__name__)
 kept, cached = VaultClient(), VaultClient(cache_ttl=3600)
@@ -16,6 +17,15 @@ kept, cached = VaultClient(), VaultClient(cache_ttl=3600)
 def ask(path: str) -> list[str]:
     with VaultClient() as own:
         return [own.get(path), kept.get_many([path])[path], hexr_llm(provider="openai", model="gpt-4o", prompt=path).text]
+
+
+@application.get("/ask-async/<path>")
+def ask_async(path: str) -> list[str]:
+    async def main() -> list[str]:
+        vault, answer = AsyncVaultClient(), await async_hexr_llm(provider="openai", model="gpt-4o", prompt=path)
+        return [await vault.get(path), (await vault.get_many([path]))[path], answer.text]
+
+    return asyncio.run(main())
 
 
 @application.get("/cached")
@@ -32,5 +42,6 @@ def rotate() -> list[int]:
 for number in range(int(os.environ["SECRETS"])):
     kept.put(f"K{number}", f"value of K{number}")
 kept.put("ROTATED", "old")
-ask("K0")
 read_cached()
+ask_async("K0")
+ask("K0")

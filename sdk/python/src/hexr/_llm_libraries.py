@@ -55,6 +55,7 @@ class _Libraries:
 
     def load(self, name: str) -> Library:
         """Blocks. A service's first requests arrive together, and only one of them does the work."""
+        _fork.notice()
         with self._loading:
             library = self._loaded[name] = self.loaded(name) or Library(name)
             return library

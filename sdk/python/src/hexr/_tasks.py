@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import importlib
 import inspect
+import math
 import socket
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
@@ -14,6 +16,8 @@ from typing import Any, TypeVar
 
 import anyio
 import anyio.to_thread
+
+from . import _threads
 
 T = TypeVar("T")
 
@@ -113,8 +117,21 @@ def here() -> object:
 
 
 async def in_thread(function: Callable[..., T], *args: Any) -> T:
-    """Calls a function that blocks."""
-    return await anyio.to_thread.run_sync(function, *args)
+    """Calls a function that blocks, within anyio's limit on threads. It starts its own thread, because after a fork from C,
+    anyio and trio would hand the function to an idle worker that no longer exists."""
+    outcome, context = Future[T](), contextvars.copy_context()
+
+    def run() -> None:
+        try:
+            outcome.set_result(context.run(function, *args))
+        except BaseException as err:
+            outcome.set_exception(err)
+
+    async with anyio.to_thread.current_default_thread_limiter():
+        _threads.start("hexr-blocking", run)
+        with shielded():
+            await wait_for_future(outcome, math.inf)
+    return outcome.result()
 
 
 async def result(given: Any) -> Any:
