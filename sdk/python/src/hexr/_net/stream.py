@@ -6,6 +6,7 @@ import contextlib
 import os
 import socket
 import ssl
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
@@ -109,9 +110,13 @@ class Stream:
         self._disown_if_reused()
         self.raw.close()
 
-    def __del__(self) -> None:
+    def __del__(self, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
         """No client owns an idle connection, so it must not cause a ResourceWarning."""
-        if hasattr(self, "raw"):
+        if not hasattr(self, "raw"):
+            return
+        if is_exiting():  # this module's globals may be gone, and the exit closes the descriptor anyway
+            self.raw.detach()
+        else:
             self.close()
 
     def forked(self) -> None:
