@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import resource
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest.mock import AsyncMock, MagicMock
@@ -17,6 +18,8 @@ from hexr.testing import DevCluster
 from .fakes import provider
 from .test_llm_connections import question
 from .test_processes import in_child
+
+pytestmark = pytest.mark.skipif(sys.platform == "darwin", reason="its resolver and keychain may crash a forked child")
 
 
 @contextmanager

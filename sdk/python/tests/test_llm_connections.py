@@ -83,6 +83,7 @@ def test_no_traceback_shows_the_base_url(server: Provider, monkeypatch: pytest.M
     server.status = 401
     with pytest.raises(HexrError, match="401|prompt must be") as failed:
         hexr_llm(provider="openai", model="m", prompt=prompt, secret="KEY")
+    server.requests.clear()  # they are among this frame's locals
     assert SENTINEL not in dump(failed.value, ours_only=True)
 
 

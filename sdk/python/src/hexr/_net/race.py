@@ -88,7 +88,11 @@ class Race:
     def _look_up(self, address: Address) -> tuple[Address, ...]:
         if not is_name(address):
             return (address,)
-        lookup = Lookup(address)
+        try:
+            lookup = Lookup(address)
+        except OSError as err:
+            self._could_not_start(address, err)
+            return ()
         with lookup.done:
             self._wait(_LIMIT, lookup.done)
         if self._is_over():
@@ -104,8 +108,7 @@ class Race:
         try:
             attempt = _Attempt(Stream(record, self._svid), address, record, time.monotonic() + _LIMIT)
         except OSError as err:
-            self._start_error = err.with_traceback(None)
-            self._nodes.note(record, accepted=False)
+            self._could_not_start(record, err)
             return
         self._start_error = None
         self._attempts.append(attempt)
@@ -114,6 +117,10 @@ class Race:
                 self._nodes.note(record, attempt.stream.accepted)
                 self._turn = min(2 * self._turn, LONGEST_TURN)
                 return
+
+    def _could_not_start(self, record: Address, err: OSError) -> None:
+        self._start_error = err.with_traceback(None)
+        self._nodes.note(record, accepted=False)
 
     def _wait(self, seconds: float, signal: socket.socket | None = None) -> None:
         """Lets the attempts continue for that long, or until the signal is readable."""
