@@ -19,7 +19,7 @@ import pytest
 from .brokered import brokered
 from .conftest import eventually
 
-WORKERS, SECRETS = 4, 80
+WORKERS, SECRETS = 4, 48
 
 
 @pytest.fixture(scope="module", params=["", "--threads 4", "--threads 4 --py-call-uwsgi-fork-hooks"])

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
+import time
 
 from flask import Flask
 
@@ -45,3 +47,10 @@ kept.put("ROTATED", "old")
 read_cached()
 ask_async("K0")
 ask("K0")
+
+# uWSGI forks without holding the GIL, and a worker never starts if another thread had it just then. So the cache's thread
+# is stopped at its lock, which every worker then inherits in the locked state.
+cached._cache._lock.acquire()
+watcher = cached._watcher._run.thread
+while sys._current_frames()[watcher.ident].f_globals["__name__"] != "hexr._cache":
+    time.sleep(0.01)
