@@ -135,11 +135,11 @@ class AsyncVaultClient:
         secret = await vault.get_secret("OPENAI_API_KEY")
         secret.version, secret.reveal()
         """
-        request = _api.get(path, scope, version)
-        if self._cache.ttl <= 0:
+        request, session = _api.get(path, scope, version), self._session()
+        if session.cache.ttl <= 0:
             await self._check_role(scope, path)
             return await self._transport.call(request)
-        if not self._watcher.ready():
+        if not session.watcher.ready():
             await _tasks.in_thread(self._watcher.begin)
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:

@@ -136,11 +136,11 @@ class VaultClient:
         secret = vault.get_secret("OPENAI_API_KEY")
         secret.version, secret.reveal()
         """
-        request = _api.get(path, scope, version)
-        if self._cache.ttl <= 0:
+        request, session = _api.get(path, scope, version), self._session()
+        if session.cache.ttl <= 0:
             self._check_role(scope, path)
             return self._transport.call(request)
-        if not self._watcher.ready():
+        if not session.watcher.ready():
             _threads.in_thread(self._watcher.begin)
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
