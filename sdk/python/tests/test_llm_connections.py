@@ -92,7 +92,7 @@ import sys
 from unittest.mock import MagicMock
 from hexr import hexr_llm
 
-sys.modules["openai"] = mock = MagicMock()
+sys.modules["openai"] = mock = MagicMock(spec=["OpenAI"])
 mock.OpenAI().chat.completions.create().choices[0].message.content = "mocked"
 print(hexr_llm(provider="openai", model="m", prompt="Hi", secret="KEY", base_url=sys.argv[1]))
 """

@@ -32,10 +32,9 @@ class Library:
             self.httpx.HTTPTransport(**self.transport_options).close()  # the first one imports httpcore
 
 
-def _httpx_of(module: object) -> Any:
-    limits: object = getattr(module, "DEFAULT_CONNECTION_LIMITS", None)
-    package = type(limits).__module__.partition(".")[0]
-    return import_module(package) if package.startswith("httpx") else None
+def _httpx_of(module: Any) -> Any:
+    is_installed = isinstance(getattr(module, "__file__", None), str)
+    return import_module(type(module.DEFAULT_CONNECTION_LIMITS).__module__.partition(".")[0]) if is_installed else None
 
 
 class _Libraries:

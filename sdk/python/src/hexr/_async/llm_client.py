@@ -19,9 +19,8 @@ async def load_library(name: str) -> Library:
 
 def http_client(library: Library, url: str) -> Any:
     """A client of httpx for that URL, which asks the environment for nothing."""
-    transport = None
-    if library.httpx is not None:  # without a transport, anthropic 0.100 reads the environment's proxies despite trust_env
-        transport = configured(library.httpx.AsyncHTTPTransport, proxy=proxy_for(url), **library.transport_options)
+    # Without a transport, anthropic 0.100 reads the environment's proxies despite trust_env.
+    transport = configured(library.httpx.AsyncHTTPTransport, proxy=proxy_for(url), **library.transport_options)
     return library.module.DefaultAsyncHttpxClient(transport=transport, follow_redirects=False, trust_env=False)
 
 
@@ -29,6 +28,8 @@ def provider_client(library: Library, asked: Question, key: dict[str, str]) -> A
     """A client of the provider's library that heeds no change of the environment since hexr was imported."""
     module = library.module
     make = module.AsyncOpenAI if asked.provider.name == "openai" else module.AsyncAnthropic
+    if library.httpx is None:  # a test's mock, which may have nothing but that class
+        return make(**key, base_url=asked.base_url, timeout=asked.timeout)
     http = http_client(library, asked.base_url)
     # This must differ from the default of Anthropic's library, which would otherwise refuse a caller's higher max_tokens.
     is_long = isinstance(asked.timeout, (int, float)) and asked.timeout > _CONNECT_TIMEOUT  # pyright: ignore[reportUnnecessaryIsInstance]
