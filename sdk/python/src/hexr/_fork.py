@@ -6,6 +6,7 @@ runs no hook, so every way into a registered object calls `notice` first.
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import gc
 
@@ -46,7 +47,7 @@ def register(obj: Forkable) -> None:
     _objects.add(obj)
 
 
-_no_fork = threading.RLock()
+_no_fork = _thread.RLock()  # gevent patches threading's, which then can fail to wake a native thread
 
 
 def no_fork() -> threading.RLock:
@@ -84,7 +85,7 @@ def _reset() -> None:
             if gc.isenabled():  # a finalizer would use objects that are not reset yet
                 gc.disable()
                 each.callback(gc.enable)
-            _reset_begun_in, _no_fork = os.getpid(), threading.RLock()
+            _reset_begun_in, _no_fork = os.getpid(), _thread.RLock()
             for obj in list(_objects):
                 each.callback(obj.forked)
     finally:
