@@ -16,7 +16,11 @@ const (
 	// checkTimeout is shorter than a client's try. Otherwise the client gives up first, and has to say that the member
 	// may have been removed.
 	checkTimeout = 4 * time.Second
+
+	transferTries = 3
 )
+
+var errTransferFailed = errors.New("leadership transfer failed: try again")
 
 // Changes asks the leader for changes of raft's configuration. The access that decided a
 // removal is in the log before. If this node leads, its own Service makes the change.
@@ -60,8 +64,18 @@ func (c Changes) RemoveMember(ctx context.Context, id string) error {
 	return err
 }
 
-// Transfer moves leadership to a member, or without an ID to any. It returns the new leader.
+// Transfer moves leadership to a member, or without an ID to any. It returns the new leader. Another voter can win the
+// election that a transfer starts, and is then asked in turn.
 func (c Changes) Transfer(ctx context.Context, id string) (leader string, err error) {
+	for range transferTries {
+		if leader, err = c.transferOnce(ctx, id); err != nil || id == "" || leader == id {
+			return leader, err
+		}
+	}
+	return "", errTransferFailed
+}
+
+func (c Changes) transferOnce(ctx context.Context, id string) (leader string, err error) {
 	before, _ := c.Replica.Leader()
 	if err := c.change(ctx, &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_TRANSFER, NodeId: id}); err != nil {
 		return "", err
@@ -73,7 +87,7 @@ func (c Changes) Transfer(ctx context.Context, id string) (leader string, err er
 			return leader, nil
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {
-			return "", errors.New("leadership transfer failed: try again")
+			return "", errTransferFailed
 		}
 	}
 }
