@@ -48,6 +48,13 @@ def await_idle_threads() -> None:
             return
 
 
+def forget_waiting_threads() -> None:
+    """Since 3.13, Python links the threads that wait for a lock through their stacks, which a child's new threads reuse.
+    That corrupts memory in any program, and only the interpreter can prevent it. This runs no fork hook."""
+    if sys.version_info >= (3, 13):
+        ctypes.pythonapi._PyParkingLot_AfterFork()
+
+
 def in_child(check: Callable[[], object]) -> None:
     """Fails if the check raises or hangs in a child."""
     fork = ctypes.PyDLL(None).fork  # PyDLL keeps the GIL, so that no other thread has it
@@ -58,6 +65,7 @@ def in_child(check: Callable[[], object]) -> None:
         signal.alarm(60)
         sys.setswitchinterval(1e-5)
         try:
+            forget_waiting_threads()
             check()
         except BaseException:
             traceback.print_exc()
