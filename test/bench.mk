@@ -58,7 +58,7 @@ $(TOOLS)/bench-replicas-released: $(TOOLS)/releases/c1bd225a/hexrd test/bench/re
 	cp -R test/bench/replicas $(<D)/tree/test/bench
 	cd $(<D)/tree && $(GO) build -buildvcs=false -o $@ ./test/bench/replicas
 
-bench-fleet: bench-replicas ## Restart and kill nodes under 2,800 watching Go clients, into docs/performance.md (needs Linux)
+bench-fleet: bench-replicas ## Restart, pause and kill nodes under 2,800 watching Go clients, into docs/performance.md (needs Linux)
 	$(FLEET) fleet $(FLEET_REPORT)
 
 bench-fleet-python: bench-tables $(VENV)/sdk ## Measure bench-fleet with 800 Python workers

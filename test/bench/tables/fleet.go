@@ -21,11 +21,18 @@ const (
 	fleetTick      = 5 * time.Second
 	readyFor       = 10 * time.Second // between the restarts of a roll; the chart waits twice as long
 	afterKill      = time.Minute
+	faultLasts     = 25 * time.Second // a hang or an outage
+	lateStart      = 30 * time.Second // after the last client has started, all must watch within this time
+	slowRead       = 2 * time.Second
+	settledFor     = 20 * time.Second // without a failed or slow read; longer than a call's timeout
 	calmP99        = 100 * time.Millisecond
 	mConnections   = `hexrd_connections{pool="tenants"}`
 )
 
-// fleet measures what many watching clients see of a cold start, a rolling restart, a lost node and a rotation.
+var errOverloaded = errors.New("the fleet overloads this machine: choose a smaller one with --workers and --agents, which make takes in FLAGS")
+
+// fleet measures what many watching clients see of a cold start, a rolling restart, a hung node, an outage of all nodes, a lost
+// node and a rotation.
 type fleet struct {
 	*fleetNodes
 	load            fleetLoad
@@ -33,9 +40,9 @@ type fleet struct {
 	workers, agents int
 	every, ramp     time.Duration
 
-	cold, roll, kill, rotation period
-	longestStop                time.Duration
-	mostMemory                 float64
+	cold, roll, hang, outage, back, kill, rotation period
+	longestStop                                    time.Duration
+	mostMemory                                     float64
 }
 
 func newFleetCommand() *cobra.Command {
@@ -45,7 +52,7 @@ func newFleetCommand() *cobra.Command {
 		section string
 	)
 	cmd := &cobra.Command{
-		Use: "fleet", Short: "Restart and kill nodes under thousands of watching clients, on default settings", Args: cobra.NoArgs,
+		Use: "fleet", Short: "Restart, pause and kill nodes under thousands of watching clients, on default settings", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if f.fleetNodes, err = startFleetNodes(cmd.Context(), o.hexrd); err != nil {
 				return err
@@ -82,6 +89,9 @@ func (f *fleet) measureAll(ctx context.Context) error {
 	}{
 		{"cold start", &f.cold, func(ctx context.Context) error { return f.coldStart(ctx, replicas) }},
 		{"rolling restart", &f.roll, f.rollingRestart},
+		{"hung node", &f.hang, f.pauseFullest},
+		{"outage", &f.outage, f.killAll},
+		{"return of all nodes", &f.back, f.startAll},
 		{"kill", &f.kill, f.killFullest},
 		{"rotation", &f.rotation, f.rotate},
 	} {
@@ -114,14 +124,14 @@ func (f *fleet) prepare(ctx context.Context) ([][]replica, error) {
 	return byProcess, err
 }
 
-// coldStart returns when every client watches, or after fleetWait.
+// coldStart returns when every client watches. A machine that cannot manage that would measure only itself.
 func (f *fleet) coldStart(ctx context.Context, byProcess [][]replica) error {
 	for _, replicas := range byProcess {
 		if err := f.load.add(ctx, f.fleetNodes, f.command, replicas); err != nil {
 			return err
 		}
 	}
-	for end := time.Now().Add(fleetWait); time.Now().Before(end); {
+	for end := time.Now().Add(f.ramp/3 + f.ramp + lateStart); time.Now().Before(end); {
 		if err := f.observe(ctx, fleetTick); err != nil {
 			return err
 		}
@@ -129,7 +139,7 @@ func (f *fleet) coldStart(ctx context.Context, byProcess [][]replica) error {
 			return f.observe(ctx, fleetTick)
 		}
 	}
-	return nil
+	return errOverloaded
 }
 
 func (f *fleet) rollingRestart(ctx context.Context) error {
@@ -146,9 +156,39 @@ func (f *fleet) rollingRestart(ctx context.Context) error {
 	return nil
 }
 
-func (f *fleet) killFullest(ctx context.Context) error {
+func (f *fleet) fullest(ctx context.Context) int {
 	open := f.metric(ctx, mConnections)
-	return errors.Join(f.stop(slices.Index(open, slices.Max(open)), syscall.SIGKILL), f.observe(ctx, afterKill))
+	return slices.Index(open, slices.Max(open))
+}
+
+func (f *fleet) pauseFullest(ctx context.Context) error {
+	node := f.processes[f.fullest(ctx)].Process
+	return errors.Join(node.Signal(syscall.SIGSTOP), f.observe(ctx, faultLasts), node.Signal(syscall.SIGCONT), f.settle(ctx))
+}
+
+func (f *fleet) killAll(ctx context.Context) error {
+	return errors.Join(f.stop(0, syscall.SIGKILL), f.stop(1, syscall.SIGKILL), f.stop(2, syscall.SIGKILL), f.observe(ctx, faultLasts))
+}
+
+func (f *fleet) startAll(ctx context.Context) error {
+	return errors.Join(f.start(ctx, 0), f.start(ctx, 1), f.start(ctx, 2), f.settle(ctx))
+}
+
+// settle returns when the fleet has recovered, so that the next phase measures only its own fault.
+func (f *fleet) settle(ctx context.Context) error {
+	for began := time.Now(); time.Since(began) < fleetWait; {
+		if err := f.observe(ctx, fleetTick); err != nil {
+			return err
+		}
+		if time.Since(began)-lastEnd(f.load.events.of("read").failedOrSlow(), began) >= settledFor {
+			return nil
+		}
+	}
+	return fmt.Errorf("the fleet has not recovered after %s", fleetWait)
+}
+
+func (f *fleet) killFullest(ctx context.Context) error {
+	return errors.Join(f.stop(f.fullest(ctx), syscall.SIGKILL), f.observe(ctx, afterKill))
 }
 
 func (f *fleet) rotate(ctx context.Context) error {
@@ -177,50 +217,4 @@ func (f *fleet) observe(ctx context.Context, d time.Duration) error {
 		}
 	}
 	return nil
-}
-
-func (f *fleet) rows() []row {
-	reads := f.load.events.of("read")
-	cold, roll, kill := reads.beganIn(f.cold), reads.beganIn(f.roll), reads.beganIn(f.kill)
-	watches, rotated := f.load.events.of("watch"), f.load.events.of("change").succeeded()
-	firstCalm, staysCalm := untilCalm(kill, f.kill)
-	failures := func(name string, of events) row {
-		return row{Name: name + ": failed reads", Value: float64(len(of.failed())), Compared: fmt.Sprint(len(of), " reads")}
-	}
-	seconds := func(name string, d time.Duration) row { return row{Name: name, Value: d.Seconds(), Unit: "s"} }
-	return []row{
-		failures("cold start", cold).atMost(0),
-		seconds(fmt.Sprintf("cold start: until %d clients watch", len(watches.succeeded())), lastEnd(watches.succeeded(), f.cold.from)),
-		failures("rolling restart", roll).atMost(0),
-		seconds("rolling restart: slowest read", roll.percentile(100)).atMost(1),
-		seconds("rolling restart: slowest stop of a node", f.longestStop).atMost(30),
-		failures("kill of the fullest node", kill).atMost(float64(len(kill) / 1000)),
-		seconds("kill: until the p99 of 5 s is first below 100 ms", firstCalm).atMost(45),
-		seconds("kill: until it stays there, of the 60 s observed", staysCalm).atMost(45),
-		seconds(fmt.Sprintf("rotation with one node down: until %d of %d workers have read it", len(rotated), f.workers), lastEnd(rotated, f.rotation.from)).atMost(2),
-		{Name: "watches that returned an error", Value: float64(len(watches.failed()))},
-		row{Name: "most memory of a node", Value: f.mostMemory / (1 << 20), Unit: "MiB"}.atMost(1024),
-	}
-}
-
-// lastEnd returns how long after from the last event finished.
-func lastEnd(all events, from time.Time) (last time.Duration) {
-	for _, e := range all {
-		last = max(last, time.Unix(0, e.Began).Add(e.Took).Sub(from))
-	}
-	return last
-}
-
-// untilCalm returns when a period's first tick with quick reads began, and when its last one without them ended.
-func untilCalm(reads events, p period) (first, stays time.Duration) {
-	for at := time.Duration(0); at < afterKill; at += fleetTick {
-		tick := reads.beganIn(period{p.from.Add(at), p.from.Add(at + fleetTick)})
-		if len(tick) > 0 && tick.percentile(99) < calmP99 {
-			continue
-		}
-		if stays = at + fleetTick; first == at {
-			first = stays
-		}
-	}
-	return first, stays
 }

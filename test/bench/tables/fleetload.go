@@ -15,6 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
+const answerWait = 30 * time.Second
+
 // replica is one client of ../replicas.
 type replica struct {
 	Cert       string
@@ -49,6 +51,10 @@ func (all events) of(kind string) events {
 
 func (all events) failed() events    { return all.where(func(e event) bool { return e.Error != "" }) }
 func (all events) succeeded() events { return all.where(func(e event) bool { return e.Error == "" }) }
+
+func (all events) failedOrSlow() events {
+	return all.where(func(e event) bool { return e.Error != "" || e.Took >= slowRead })
+}
 
 // beganIn returns the events that began in a period, whenever they finished.
 func (all events) beganIn(p period) events {
@@ -100,14 +106,24 @@ func (l *fleetLoad) add(ctx context.Context, f *fleetNodes, command string, repl
 func (l *fleetLoad) collect() (events, error) {
 	known := len(l.events)
 	for _, p := range l.processes {
-		var reported events
-		_, err := io.WriteString(p.in, "\n")
-		if err := errors.Join(err, p.out.Decode(&reported)); err != nil {
+		reported, err := p.ask()
+		if err != nil {
 			return nil, fmt.Errorf("ask the replicas: %w", err)
 		}
 		l.events = append(l.events, reported...)
 	}
 	return l.events[known:], nil
+}
+
+// ask kills a process that is too busy to answer.
+func (p replicasProcess) ask() (reported events, _ error) {
+	late := time.AfterFunc(answerWait, func() { _ = p.cmd.Process.Kill() })
+	_, err := io.WriteString(p.in, "\n")
+	err = errors.Join(err, p.out.Decode(&reported))
+	if !late.Stop() {
+		return nil, errOverloaded
+	}
+	return reported, err
 }
 
 func (l *fleetLoad) close() {

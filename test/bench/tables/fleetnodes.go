@@ -24,6 +24,7 @@ const (
 	fleetAddr   = "hexrd.test:7443"
 	fleetDomain = "fleet.example"
 	fleetWait   = 2 * time.Minute
+	scrapeWait  = 500 * time.Millisecond
 )
 
 // fleetNodes is three nodes on default settings behind one DNS name, as with a headless Service. They need their own network
@@ -136,11 +137,13 @@ func (f *fleetNodes) awaitSpare(ctx context.Context) error {
 	return fmt.Errorf("wait for three current voters: %w", ctx.Err())
 }
 
-// metric returns each node's value of a series, or 0 for a node that is down.
+// metric returns each node's value of a series, or 0 for a node that is down or hangs.
 func (f *fleetNodes) metric(ctx context.Context, series string) []float64 {
 	values := make([]float64, len(f.nodes))
 	for i, n := range f.nodes {
+		ctx, cancel := context.WithTimeout(ctx, scrapeWait)
 		page, _ := n.Get(ctx, "/metrics")
+		cancel()
 		_, rest, _ := strings.Cut(string(page), "\n"+series+" ")
 		_, _ = fmt.Sscan(rest, &values[i])
 	}
