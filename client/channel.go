@@ -37,7 +37,7 @@ func (n *node) newChannel() (_ *channel, err error) {
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return n.dialChannel(ctx, ch) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), // the dialer does TLS
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: firstDialPause, Multiplier: 1.6, MaxDelay: maxDialPause},
+			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 1.6, MaxDelay: maxPause},
 			MinConnectTimeout: 2 * patientWait, // the dialer has its own limit
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 20 * time.Second, Timeout: 5 * time.Second}),
@@ -73,6 +73,9 @@ func (n *node) acquire() (_ *channel, err error) {
 		return nil, status.Error(codes.Canceled, "the connection is closed")
 	}
 	if n.channel == nil {
+		if err := n.budget.paused(n.addr); err != nil {
+			return nil, asUnreachable(err)
+		}
 		if n.channel, err = n.newChannel(); err != nil {
 			return nil, err
 		}

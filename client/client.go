@@ -26,6 +26,7 @@ type Client struct {
 	tls     *tls.Config
 	members *members
 	pacer   pacer
+	budget  *budget
 	ctx     context.Context // ends with the client
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -52,6 +53,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 // newClient takes ownership of src.
 func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err error) {
 	c := &Client{cfg: cfg, source: src}
+	c.budget = newBudget(&c.pacer, attemptLimit)
 	if c.tls, err = tlsConfig(src, cfg.trustDomain()); err != nil {
 		return nil, errors.Join(err, src.Close())
 	}
@@ -83,12 +85,12 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 
 // openNode connects with the first call.
 func (c *Client) openNode(addr string) (*node, error) {
-	channels, sessions := newConnector(c.newHost(addr, alpnGRPC, &c.pacer)), newConnector(c.newHost(addr, alpnSession, &c.pacer))
+	channels, sessions := newConnector(c.newHost(addr, alpnGRPC, c.budget)), newConnector(c.newHost(addr, alpnSession, c.budget))
 	n, err := newNode(c.ctx, addr, channels.dial, sessions.dial)
 	if err != nil {
 		return nil, err
 	}
-	n.pacer, n.connectors = &c.pacer, []*connector{channels, sessions}
+	n.pacer, n.budget, n.connectors = &c.pacer, c.budget, []*connector{channels, sessions}
 	if src, inFiles := c.source.(files); inFiles {
 		n.recordSVIDs(src)
 	}

@@ -6,21 +6,18 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // attemptLimit is how long a lookup may take, and then the first attempt to connect. A connection waits as long for a dial to take it.
 const attemptLimit = 20 * time.Second
 
 // connector makes the connections to a host, and does not take a slow node for a dead one. A dial soon stops waiting, so that its call
-// can try another address, but the first attempt continues. Later dials each make a short second attempt beside it, and take
-// whichever connects.
+// can try another address, but its attempt continues. Later dials each make a second attempt beside it, and take whichever connects.
 type connector struct {
 	host      *host
-	room      chan struct{} // holds one for each attempt under way
-	hasFirst  atomic.Bool   // one of them has attemptLimit
+	room      chan struct{} // holds one for each attempt, also during its lookup, which needs no turn in the budget
 	connected chan net.Conn
+	waiting   atomic.Int32 // dials
 	running   sync.WaitGroup
 
 	mu     sync.Mutex
@@ -42,6 +39,8 @@ func (k *connector) dial(ctx context.Context) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.host.pacer.dialWait())
 	defer cancel()
+	k.waiting.Add(1)
+	defer k.waiting.Add(-1)
 	room, failed := k.room, make(chan error, 1)
 	for {
 		select {
@@ -81,19 +80,11 @@ func (k *connector) begin(failed chan<- error) {
 
 // attempt makes a connection, and offers it to any dial.
 func (k *connector) attempt(ctx context.Context) error {
-	limit := k.host.pacer.dialWait()
-	if k.hasFirst.CompareAndSwap(false, true) {
-		defer k.hasFirst.Store(false)
-		limit = attemptLimit
-	}
-	if !sleep.For(ctx, k.host.pacer.pause()) {
-		return ctx.Err()
-	}
-	dial := k.host.client.untilRenewal(k.host.dialer(limit))
-	conn, err := dial(ctx)
+	conn, err := k.host.client.untilRenewal(k.host.dial)(ctx)
 	if err != nil {
 		return err
 	}
+	k.host.client.members.returnTo(k.host.addr)
 	select {
 	case k.connected <- conn:
 		return nil

@@ -18,7 +18,7 @@ var (
 	healthy = host{}
 	hung    = host{hangsUntil: forever}
 	gone    = host{dropsUntil: forever}
-	stopped = host{refuses: true}
+	stopped = host{refusesUntil: forever}
 	slow    = host{delay: 3 * time.Second}
 
 	errEnough = errors.New("the test has seen enough")
@@ -191,7 +191,7 @@ func TestCallsShareFewAttempts(t *testing.T) {
 			}
 			for n.now() < time.Minute {
 				time.Sleep(100 * time.Millisecond)
-				if synctest.Wait(); n.open.Load() > 2*3 {
+				if synctest.Wait(); n.open.Load() > 2 {
 					t.Fatalf("%d attempts are under way", n.open.Load())
 				}
 			}

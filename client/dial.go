@@ -36,8 +36,9 @@ type host struct {
 	addr   string
 	tls    *tls.Config
 	pacer  *pacer
+	budget *budget
 	last   atomic.Pointer[string] // the record of the last dial; nil before the first
-	stuck  atomic.Pointer[error]  // how far the dials since the last connection got; nil: no lookup has ended
+	stuck  atomic.Pointer[error]  // how far the dials since the last connection got; nil: none has begun
 }
 
 // The errors of a dial that runs out of time at each of its steps.
@@ -47,44 +48,65 @@ var (
 	errShakingHands       = context.DeadlineExceeded
 )
 
-func (c *Client) newHost(addr, protocol string, p *pacer) *host {
-	h := &host{client: c, addr: addr, tls: c.tls.Clone(), pacer: p}
+func (c *Client) newHost(addr, protocol string, b *budget) *host {
+	h := &host{client: c, addr: addr, tls: c.tls.Clone(), pacer: b.pacer, budget: b}
 	h.tls.NextProtos = []string{protocol}
 	h.tls.ServerName, _, _ = net.SplitHostPort(addr) // for proxies that look at it; the client checks the SPIFFE ID
 	return h
 }
 
-// dialer makes each connection within limit, which starts after the lookup.
-func (h *host) dialer(limit time.Duration) dialer {
-	return func(ctx context.Context) (net.Conn, error) {
-		conn, err := h.dial(ctx, limit)
-		if err == nil || ctx.Err() != nil {
-			h.stuck.Store(nil)
-			return conn, err
-		}
-		h.stuck.Store(&err)
+// dial makes one attempt. It looks the name up before it takes a turn, so that a silent name server does not use up the budget.
+func (h *host) dial(ctx context.Context) (net.Conn, error) {
+	h.stuck.CompareAndSwap(nil, &errLookingUp)
+	records, err := h.client.lookUp(ctx, h.addr)
+	if err != nil {
+		return nil, h.fail(ctx, err)
+	}
+	h.stuck.Store(&errNoTurn)
+	turn, endTurn, err := h.budget.take(ctx)
+	if err != nil {
 		return nil, h.explain(err)
 	}
+	defer endTurn()
+	if err := h.budget.paused(h.addr); err != nil { // the previous turn may have been at this address
+		return nil, err
+	}
+	conn, err := h.dialRecords(turn, records)
+	if err != nil {
+		return nil, h.fail(ctx, err)
+	}
+	h.stuck.Store(nil)
+	h.budget.connected()
+	return conn, nil
+}
+
+// fail explains an attempt's error, and records it. An abandoned attempt says nothing about the address.
+func (h *host) fail(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		defer h.stuck.Store(nil)
+		return h.whyLate()
+	}
+	why := h.explain(err)
+	h.stuck.Store(&err)
+	h.budget.failed(h.addr, why)
+	return why
 }
 
 // whyLate is the error of a call that stops waiting for a connection.
-func (h *host) whyLate() error { return h.explain(*cmp.Or(h.stuck.Load(), &errLookingUp)) }
+func (h *host) whyLate() error { return h.explain(*cmp.Or(h.stuck.Load(), &errNoTurn)) }
 
 func (h *host) explain(err error) error {
 	why := unreachable{h.addr + ": " + explainDial(err, h.client.source).why}
-	if brokeInHandshake(err) || errors.Is(err, errLookingUp) {
+	behindHandshakes := errors.Is(err, errNoTurn) && h.pacer.isSlow() // and not behind attempts at machines that are gone
+	if brokeInHandshake(err) || errors.Is(err, errLookingUp) || behindHandshakes {
 		return errors.Join(why, errNoHandshake)
 	}
 	return why
 }
 
-// dial tries the name's records in random order, so that a fleet spreads whenever it reconnects. The record of the last
+// dialRecords tries the name's records in random order, so that a fleet spreads whenever it reconnects. The record of the last
 // connection comes last, since its node may be gone.
-func (h *host) dial(ctx context.Context, limit time.Duration) (net.Conn, error) {
-	records, err := h.client.lookUp(ctx, h.addr)
-	if err != nil {
-		return nil, err
-	}
+func (h *host) dialRecords(ctx context.Context, records []string) (net.Conn, error) {
 	h.stuck.Store(&errConnecting)
 	records = shuffled(records)
 	if last := h.last.Load(); last != nil {
@@ -97,8 +119,6 @@ func (h *host) dial(ctx context.Context, limit time.Duration) (net.Conn, error) 
 	if h.pacer.overloaded() {
 		lead = dialTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	return h.race(ctx, records, min(lead, h.pacer.dialWait()/time.Duration(len(records)+1)), h.pacer.isNew())
 }
 
@@ -109,10 +129,11 @@ func (h *host) race(ctx context.Context, records []string, lead time.Duration, e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var (
-		dials  sync.WaitGroup
-		winner atomic.Pointer[net.Conn]
-		failed = make(chan struct{}, len(records))
-		errs   = make([]error, len(records))
+		dials   sync.WaitGroup
+		shaking sync.Mutex // a busy client notices late that several records have accepted
+		winner  atomic.Pointer[net.Conn]
+		failed  = make(chan struct{}, len(records))
+		errs    = make([]error, len(records))
 	)
 	for i, record := range records {
 		overtake := time.NewTimer(lead)
@@ -121,6 +142,8 @@ func (h *host) race(ctx context.Context, records []string, lead time.Duration, e
 			if err == nil {
 				if !eager {
 					overtake.Stop()
+					shaking.Lock()
+					defer shaking.Unlock()
 				}
 				conn, err = h.handshake(ctx, conn, record)
 			}
@@ -149,6 +172,10 @@ func (h *host) race(ctx context.Context, records []string, lead time.Duration, e
 }
 
 func (h *host) handshake(ctx context.Context, raw net.Conn, record string) (net.Conn, error) {
+	if err := ctx.Err(); err != nil { // TLS would compute its keys before it noticed
+		_ = raw.Close()
+		return nil, err
+	}
 	h.stuck.Store(&errShakingHands)
 	conn := tls.Client(raw, h.tls)
 	if err := h.pacer.measure(record, func() error { return conn.HandshakeContext(ctx) }); err != nil {

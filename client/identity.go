@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -28,7 +30,7 @@ type source interface {
 
 func openSource(ctx context.Context, c Config) (source, error) {
 	if c.CertFile != "" {
-		f := files{c}
+		f := newFiles(c)
 		svid, err := f.GetX509SVID()
 		if err == nil {
 			_, err = f.GetX509BundleForTrustDomain(svid.ID.TrustDomain())
@@ -52,7 +54,18 @@ func (c *Client) SVID() (*x509svid.SVID, *x509bundle.Bundle, error) {
 }
 
 // files reads SVID and bundle anew for each connection, so that it uses renewed ones.
-type files struct{ c Config }
+type files struct {
+	c    Config
+	last *atomic.Pointer[parsedSVID]
+}
+
+func newFiles(c Config) files { return files{c, new(atomic.Pointer[parsedSVID])} }
+
+// parsedSVID saves parsing unchanged files, which would take most of a client's time while it cannot connect.
+type parsedSVID struct {
+	cert, key []byte
+	svid      *x509svid.SVID
+}
 
 func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	cert, certErr := readPEM(f.c.CertFile)
@@ -60,10 +73,14 @@ func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	if err := cmp.Or(certErr, keyErr); err != nil {
 		return nil, fmt.Errorf("load SVID: %w", err)
 	}
+	if last := f.last.Load(); last != nil && bytes.Equal(cert, last.cert) && bytes.Equal(key, last.key) {
+		return last.svid, nil
+	}
 	svid, err := certpem.SVID(cert, key)
 	if err != nil {
 		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile, err)
 	}
+	f.last.Store(&parsedSVID{cert, key, svid})
 	return svid, nil
 }
 

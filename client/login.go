@@ -47,7 +47,7 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 	}
 	cfg.TrustDomain = td.Name()
 	e := &exchanger{cfg: cfg}
-	l := &login{files: files{cfg}, exchange: e.exchange, last: &e.last, turn: make(chan struct{}, 1)}
+	l := &login{files: newFiles(cfg), exchange: e.exchange, last: &e.last, turn: make(chan struct{}, 1)}
 	for end := time.Now().Add(cfg.keySyncWait); ; {
 		err := l.renew(ctx, "")
 		if reasonOf(err) != reasonUnknownKey || time.Now().After(end) || !sleep.For(ctx, loginPause) {
@@ -153,7 +153,7 @@ func (e *exchanger) send(ctx context.Context, first string, req *hexrv1.LoginReq
 	if first != "" && !slices.Contains(cfg.addrs(), first) { // it may have joined since the last login
 		cfg.Addrs = append([]string{first}, cfg.addrs()...)
 	}
-	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
+	c, err := newClient(ctx, cfg, anonymous{newFiles(cfg)})
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (c *Client) isAnonymous() bool {
 
 // clusterDomain returns the configured trust domain, or else the one that the bundle's CAs name.
 func clusterDomain(cfg Config) (spiffeid.TrustDomain, error) {
-	bundle, err := files{cfg}.GetX509BundleForTrustDomain(spiffeid.TrustDomain{})
+	bundle, err := newFiles(cfg).GetX509BundleForTrustDomain(spiffeid.TrustDomain{})
 	if err != nil {
 		return spiffeid.TrustDomain{}, err
 	}

@@ -103,6 +103,14 @@ func (m *members) startAt(addr string) {
 	m.use(slices.IndexFunc(m.order, func(n *node) bool { return n.addr == addr }))
 }
 
+// returnTo sends calls back to an address that has connected late, if they are now waiting to connect elsewhere.
+func (m *members) returnTo(addr string) {
+	if n := m.current.Load(); n.addr != addr && n.isConnecting() {
+		m.startAt(addr)
+		n.abandonAttempts()
+	}
+}
+
 // served records that the cluster works, so the next failure starts a new round. It closes the idle connections to the
 // nodes that the client has left. Doing so earlier would cost a handshake for each try during an election.
 func (m *members) served() {
@@ -156,6 +164,11 @@ func (m *members) count() int {
 // learn replaces the learned nodes with those at addrs, and closes the ones that are no longer members. Their unanswered calls
 // are retried at another node, as when a node dies.
 func (m *members) learn(addrs []string, open func(addr string) (*node, error)) error {
+	removed, err := m.replaceLearned(addrs, open)
+	return errors.Join(err, closeAll(removed))
+}
+
+func (m *members) replaceLearned(addrs []string, open func(addr string) (*node, error)) (removed []*node, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.learned
@@ -179,19 +192,20 @@ func (m *members) learn(addrs []string, open func(addr string) (*node, error)) e
 	}
 	m.order = slices.DeleteFunc(m.order, func(n *node) bool { return !slices.Contains(m.given, n) && !slices.Contains(m.learned, n) })
 	m.use(0)
-	for _, n := range before {
-		if !slices.Contains(m.learned, n) {
-			errs = append(errs, n.Close())
-		}
-	}
-	return errors.Join(errs...)
+	return slices.DeleteFunc(before, func(n *node) bool { return slices.Contains(m.learned, n) }), errors.Join(errs...)
 }
 
 func (m *members) close() error {
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	all := slices.Concat(m.given, m.learned)
+	m.mu.Unlock()
+	return closeAll(all)
+}
+
+// closeAll waits for the nodes' attempts to connect, which may need members.mu.
+func closeAll(nodes []*node) error {
 	var errs []error
-	for _, n := range slices.Concat(m.given, m.learned) {
+	for _, n := range nodes {
 		errs = append(errs, n.Close())
 	}
 	return errors.Join(errs...)

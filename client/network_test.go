@@ -26,12 +26,12 @@ const forever = 24 * time.Hour
 
 // host is how a fake node behaves. The zero value answers at once.
 type host struct {
-	refuses    bool
-	dropsUntil time.Duration // until this time, no connection is accepted or refused
-	hangsFrom  time.Duration
-	hangsUntil time.Duration // in between, connections are accepted, but nothing is sent
-	delay      time.Duration // of everything that it sends
-	noLeader   bool
+	refusesUntil time.Duration
+	dropsUntil   time.Duration // until this time, no connection is accepted or refused
+	hangsFrom    time.Duration
+	hangsUntil   time.Duration // in between, connections are accepted, but nothing is sent
+	delay        time.Duration // of everything that it sends
+	noLeader     bool
 }
 
 // network is fake nodes and name servers, with real TLS and a fake clock. The name "a-b" has the records a and b. Clients choose at
@@ -103,7 +103,7 @@ func (n *network) hostAt(record string) host {
 func (n *network) dial(ctx context.Context, _, record string) (net.Conn, error) {
 	n.dials.Add(1)
 	h := n.hostAt(record)
-	if h.refuses {
+	if n.now() < h.refusesUntil {
 		return nil, syscall.ECONNREFUSED
 	}
 	for resend := time.Second; n.now() < h.dropsUntil; resend *= 2 { // as TCP does

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,10 +28,6 @@ const (
 	maxSessionRequest = 16 << 10
 	// frequentCalls are less than this apart.
 	frequentCalls = 20 * time.Millisecond
-	// After a dial failed, calls fail at once until firstDialPause after its start. Each further failure doubles
-	// that, up to maxDialPause.
-	firstDialPause = 50 * time.Millisecond
-	maxDialPause   = time.Second
 )
 
 // sessionMethods are called in the session: what agents and brokers call often.
@@ -56,6 +53,7 @@ type node struct {
 	hungUp   atomic.Bool // the node has closed an idle session
 
 	pacer      *pacer
+	budget     *budget
 	connectors []*connector // behind the dialers, if their attempts outlast a dial
 
 	mu           sync.Mutex
@@ -65,12 +63,10 @@ type node struct {
 	sessionUsers int
 	svids        presented
 	lastShared   time.Time // see channelSuffices
-	retryDial    time.Time // the session's dial failed, and its calls fail until then; or zero
-	dialFailures int       // in a row
 }
 
 func newNode(ctx context.Context, addr string, dialGRPC, dialSession dialer) (_ *node, err error) {
-	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC, pacer: &pacer{}}
+	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC, pacer: &pacer{}, budget: &budget{}}
 	if n.channel, err = n.newChannel(); err != nil {
 		return nil, err
 	}
@@ -113,9 +109,18 @@ func (n *node) closeIdle() {
 		n.session = nil
 	}
 	if n.channel == nil && n.session == nil {
-		for _, k := range n.connectors {
-			k.abandon()
-		}
+		n.abandonAttempts()
+	}
+}
+
+// isConnecting reports whether a dial is waiting for a connection.
+func (n *node) isConnecting() bool {
+	return slices.ContainsFunc(n.connectors, func(k *connector) bool { return k.waiting.Load() > 0 })
+}
+
+func (n *node) abandonAttempts() {
+	for _, k := range n.connectors {
+		k.abandon()
 	}
 }
 
@@ -209,30 +214,33 @@ func onlyTraceparent(ctx context.Context) (string, bool) {
 }
 
 // openSession returns the open session, or begins one, for a call that must release it. It returns nil if the client is closed,
-// or needs no session.
+// needs no session, or may not dial one yet.
 func (n *node) openSession() *session {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ctx.Err() != nil || n.channelSuffices() {
 		return nil
 	}
-	n.sessionUsers++
-	if dialIsDue := !n.retryDial.IsZero() && !time.Now().Before(n.retryDial); n.session == nil || dialIsDue {
+	if n.session == nil {
+		if n.budget.paused(n.addr) != nil {
+			return nil
+		}
 		s := newSession(n.pacer)
 		ctx, cancel := context.WithCancel(n.ctx)
-		n.session, n.endSession, n.retryDial = s, cancel, time.Time{}
+		n.session, n.endSession = s, cancel
 		n.running.Go(func() {
 			defer cancel()
 			n.runSession(ctx, s)
 		})
 	}
+	n.sessionUsers++
 	return n.session
 }
 
 // channelSuffices reports whether a call had better share a watch's connection than open a session, which pays for its handshake
 // only with frequent calls. That halves the handshakes of a fleet that moves to another node. It requires n.mu.
 func (n *node) channelSuffices() bool {
-	if n.session != nil && n.retryDial.IsZero() {
+	if n.session != nil {
 		return false
 	}
 	inUse := n.channel != nil && n.channel.users > 0 && n.channel.GetState() == connectivity.Ready
@@ -251,34 +259,19 @@ func (n *node) releaseSession() {
 
 // runSession connects a session and reads its answers until it breaks.
 func (n *node) runSession(ctx context.Context, s *session) {
-	began := time.Now()
 	conn, err := n.dial(ctx)
 	n.dialed(err)
-	if err != nil {
-		n.dialFailed(s, began, err)
-		return
+	connected := err == nil
+	if connected {
+		err = s.run(ctx, conn)
+	} else {
+		err = asUnreachable(err)
 	}
-	n.mu.Lock()
-	n.dialFailures = 0
-	n.mu.Unlock()
-	err = s.run(ctx, conn)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.session == s {
 		n.session = nil
-		n.hungUp.Store(n.sessionUsers == 0)
+		n.hungUp.Store(connected && n.sessionUsers == 0)
 	}
 	s.fail(err)
-}
-
-// dialFailed keeps the failed session for a while, so that calls fail at once and the node isn't
-// dialled for each of them.
-func (n *node) dialFailed(s *session, began time.Time, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.session == s {
-		n.retryDial = began.Add(min(firstDialPause<<n.dialFailures, maxDialPause))
-		n.dialFailures = min(n.dialFailures+1, 10)
-	}
-	s.fail(asUnreachable(err))
 }

@@ -19,8 +19,8 @@ type NodeStatus struct {
 
 // NodeStatus asks the node at addr and no other, over a connection of its own. It does not try again.
 func (c *Client) NodeStatus(ctx context.Context, addr string) (NodeStatus, error) {
-	var unpaced pacer // other nodes that hang must not make this one look down
-	dial := c.newHost(addr, alpnGRPC, &unpaced).dialer(dialTimeout)
+	own := newBudget(&pacer{}, dialTimeout) // other nodes that hang must not make this one look down
+	dial := c.newHost(addr, alpnGRPC, own).dial
 	var ends atomic.Pointer[time.Time]
 	n, err := newNode(c.ctx, addr, func(ctx context.Context) (net.Conn, error) {
 		conn, err := dial(ctx)

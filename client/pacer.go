@@ -1,9 +1,6 @@
 package client
 
 import (
-	"context"
-	"errors"
-	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -15,19 +12,16 @@ const (
 	overloadLasts = time.Minute
 	// patientWait replaces dialTimeout and probeAfter while handshakes are slow. It is a little below the default time of a try.
 	patientWait = 4500 * time.Millisecond
-	// overloadPause bounds the random pause after a failed handshake, and so how late a client returns to nodes that have recovered.
-	overloadPause = 3 * time.Second
 )
 
 // pacer makes a client patient while handshakes are slow. Otherwise a fleet's second attempts keep the nodes too busy to finish any.
 // One slow node may just hang, so overload takes two. Refused connections and lost packets cost a node nothing, and don't count.
 type pacer struct {
-	mu       sync.Mutex
-	used     bool      // a handshake has ended, or is slow
-	record   string    // ip:port of the last slow handshake
-	slowAt   time.Time // when that became slow
-	several  bool      // more than one record has been slow
-	nextDial time.Time
+	mu      sync.Mutex
+	used    bool      // a handshake has ended, or is slow
+	record  string    // ip:port of the last slow handshake
+	slowAt  time.Time // when that became slow
+	several bool      // more than one record has been slow
 }
 
 // measure runs a handshake with a record, and returns its error.
@@ -40,11 +34,7 @@ func (p *pacer) measure(record string, handshake func() error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.used = true
-	switch {
-	case errors.Is(err, context.Canceled): // that says nothing about the node
-	case err != nil:
-		p.nextDial = time.Now().Add(rand.N(overloadPause))
-	case time.Since(began) < headStart:
+	if err == nil && time.Since(began) < headStart {
 		p.slowAt = time.Time{}
 	}
 	return err
@@ -53,7 +43,7 @@ func (p *pacer) measure(record string, handshake func() error) error {
 func (p *pacer) noteSlow(record string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isSlow() {
+	if !p.isSlowLocked() {
 		p.several = false
 	} else if record != p.record {
 		p.several = true
@@ -61,8 +51,14 @@ func (p *pacer) noteSlow(record string) {
 	p.used, p.record, p.slowAt = true, record, time.Now()
 }
 
-// isSlow requires p.mu.
-func (p *pacer) isSlow() bool { return time.Since(p.slowAt) < overloadLasts }
+// isSlow reports whether a recent handshake was slow.
+func (p *pacer) isSlow() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isSlowLocked()
+}
+
+func (p *pacer) isSlowLocked() bool { return time.Since(p.slowAt) < overloadLasts }
 
 // isNew reports whether the client knows nothing about any node yet.
 func (p *pacer) isNew() bool {
@@ -74,17 +70,7 @@ func (p *pacer) isNew() bool {
 func (p *pacer) overloaded() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.several && p.isSlow()
-}
-
-// pause is how long to wait before an attempt to connect.
-func (p *pacer) pause() time.Duration {
-	if !p.overloaded() {
-		return 0
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Until(p.nextDial)
+	return p.several && p.isSlowLocked()
 }
 
 // dialWait is how long a call waits for a connection before it tries another address.
@@ -97,8 +83,6 @@ func (p *pacer) dialWait() time.Duration {
 
 // probeWait is how long a probe may take. After a slow handshake, a late answer is no reason to pay for another one.
 func (p *pacer) probeWait() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	if p.isSlow() {
 		return patientWait
 	}

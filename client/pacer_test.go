@@ -71,8 +71,11 @@ func TestNodeStatusIsNotPaced(t *testing.T) {
 	defer node.Close()
 	c := &Client{
 		ctx: t.Context(), cfg: Config{}.withDefaults(), tls: node.Client().Transport.(*http.Transport).TLSClientConfig,
-		pacer: pacer{several: true, slowAt: time.Now(), nextDial: time.Now().Add(time.Hour)},
+		pacer: pacer{several: true, slowAt: time.Now()},
 	}
+	c.budget = newBudget(&c.pacer, attemptLimit)
+	c.budget.long <- struct{}{}
+	c.budget.short <- struct{}{}
 	if _, err := c.NodeStatus(t.Context(), node.Listener.Addr().String()); !asked.Load() {
 		t.Errorf("the node was not asked: %v", err)
 	}

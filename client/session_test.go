@@ -189,39 +189,6 @@ func TestSessionBreaks(t *testing.T) {
 	}
 }
 
-// A node that can't be reached is not dialled for each call, and after a while again.
-func TestSessionUnreachable(t *testing.T) {
-	s := &scripted{session: func(calls *frames.Conn) {
-		for call := readCall(calls); call != nil; call = readCall(calls) {
-			answer(t, calls, answerTo(t, call))
-		}
-	}}
-	c := s.client(t)
-	c.cfg.callRetries = 1
-	n := c.members.node()
-	dial, dials := n.dial, 0
-	n.dial = func(ctx context.Context) (net.Conn, error) {
-		if dials++; dials < 4 {
-			return nil, errors.New("not reached")
-		}
-		return dial(ctx)
-	}
-	tries := 0
-	for {
-		tries++
-		_, err := c.Get(t.Context(), "k")
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, ErrUnavailable) {
-			t.Fatal(err)
-		}
-	}
-	if dials != 4 || tries < dials {
-		t.Errorf("%d dials for %d tries", dials, tries)
-	}
-}
-
 // Large requests go over gRPC, and so do all while a node leaves many unanswered: nobody waits for
 // it to read.
 func TestSessionIsBounded(t *testing.T) {

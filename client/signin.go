@@ -21,7 +21,7 @@ func SignInProviders(ctx context.Context, cfg Config) ([]*hexrv1.SignInProvider,
 		return nil, err
 	}
 	cfg.TrustDomain = td.Name()
-	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
+	c, err := newClient(ctx, cfg, anonymous{newFiles(cfg)})
 	if err != nil {
 		return nil, err
 	}

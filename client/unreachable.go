@@ -69,6 +69,8 @@ func explainDial(err error, src source) unreachable {
 		return unreachable{"unknown host name: check the address"}
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return unreachable{"connection refused: check that the node is running"}
+	case errors.Is(err, errNoTurn):
+		return unreachable{errNoTurn.Error()}
 	case errors.Is(err, errNotNode):
 		return unreachable{errNotNode.Error()}
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
