@@ -14,7 +14,7 @@ var (
 	namedTest = regexp.MustCompile("`((?:Test|Fuzz|Benchmark)[A-Z]\\w*)(?:/[\\w-]+)?`|`(test_\\w+\\.py)`")
 )
 
-// TestDocsNameTests: each protection in docs/threat-model.md names the test that shows it. A test that was renamed or
+// TestDocsNameTests: docs/attacks.md names the tests that show each protection. A test that was renamed or
 // removed leaves a claim that nothing shows.
 func TestDocsNameTests(t *testing.T) {
 	t.Parallel()
