@@ -63,11 +63,11 @@ def test_kubernetes(sh: Shell) -> None:
 
 
 def test_the_examples_run_unchanged_in_a_pod(sh: Shell) -> None:
-    sh("kubectl create namespace acme-corp && kubectl -n acme-corp create serviceaccount my-agent")
-    sh("kubectl -n acme-corp create token my-agent --audience hexrd://test.example > example-token")
+    sh("kubectl -n acme create serviceaccount helpdesk")
+    sh("kubectl -n acme create token helpdesk --audience hexrd://test.example > example-token")
     sh('(cat "$HERE/../../sdk/python/examples/store_and_get.py"; echo "main()") > example.py')
     sh('HEXR_OIDC_TOKEN_FILE=example-token hexrd run -- "$PYTHON" example.py')
-    assert sh("HEXR_OIDC_TOKEN_FILE=example-token hexrd get OPENAI_API_KEY").strip() == "sk-..."
+    assert len(bytes.fromhex(sh("HEXR_OIDC_TOKEN_FILE=example-token hexrd get CRM_SIGNING_KEY"))) == 32
 
 
 def test_github(sh: Shell) -> None:

@@ -1,11 +1,16 @@
+import hmac
+
 from hexr import hexr_agent
 from hexr.vault import secrets_batch
 
-@hexr_agent(name="my-agent", tenant="acme-corp")
-@secrets_batch(["OPENAI_API_KEY", "ANTHROPIC_API_KEY"])
-def main(OPENAI_API_KEY: str, ANTHROPIC_API_KEY: str):
-    # Secrets injected as function parameters
-    print(f"OpenAI key starts with: {OPENAI_API_KEY[:8]}...")
+EVENT = b"ticket 4711 closed"
+
+@hexr_agent(name="helpdesk", tenant="acme")
+@secrets_batch(["CRM_SIGNING_KEY", "SHOP_SIGNING_KEY"])
+def main(CRM_SIGNING_KEY: str, SHOP_SIGNING_KEY: str) -> None:
+    for receiver, key in ("crm", CRM_SIGNING_KEY), ("shop", SHOP_SIGNING_KEY):
+        signature = hmac.digest(key.encode(), EVENT, "sha256")
+        print(f"signature for {receiver}: {signature.hex()}")
 
 if __name__ == "__main__":
-    main()
+    main()  # the decorator supplies both arguments

@@ -1,7 +1,5 @@
-# Agent-level: all processes in this agent can access
-vault.put("SHARED_KEY", "value")
-# Stored with scope: spiffe://hexr.cloud/agent/acme/my-agent/*
+# Every role of the helpdesk works on tickets.
+vault.put("TICKETS_TOKEN", "example-tickets")
 
-# Process-level: only the researcher process can access
-vault.put("RESEARCH_DB_KEY", "value", scope="researcher")
-# Stored with scope: spiffe://hexr.cloud/agent/acme/my-agent/researcher
+# Only one role pays money back. The others get AccessDeniedError.
+vault.put("PAYMENTS_TOKEN", "example-payments", scope="refunds")

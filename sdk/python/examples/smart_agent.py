@@ -1,25 +1,16 @@
 from hexr import hexr_agent, hexr_llm
 from hexr.vault import VaultClient
 
-@hexr_agent(name="smart-agent", tenant="acme-corp")
-def main():
+TICKET = "I was charged twice for one order."
+
+@hexr_agent(name="helpdesk", tenant="acme")
+def main() -> None:
     vault = VaultClient()
+    if "OPENAI_API_KEY" not in vault.list():
+        vault.put("OPENAI_API_KEY", "example-openai")  # enough for a mock or a local model
 
-    # Store secrets during setup
-    vault.put("OPENAI_API_KEY", "sk-proj-...")
-    vault.put("SLACK_WEBHOOK", "https://hooks.slack.com/...")
-
-    # Use them
-    response = hexr_llm(
-        provider="openai",
-        model="gpt-4o",
-        prompt="Generate a status report",
-    )
-
-    # List all secrets (keys only, not values)
-    keys = vault.list()
-    print(f"Stored secrets: {keys}")
-    # -> ["OPENAI_API_KEY", "SLACK_WEBHOOK"]
+    answer = hexr_llm(provider="openai", model="gpt-4o", prompt=f"Which team should handle this ticket? {TICKET}")
+    print(answer.text)
 
 if __name__ == "__main__":
     main()

@@ -1,15 +1,15 @@
+from secrets import token_hex
+
 from hexr import hexr_agent
 from hexr.vault import VaultClient
 
-@hexr_agent(name="my-agent", tenant="acme-corp")
-def main():
+@hexr_agent(name="helpdesk", tenant="acme")
+def main() -> None:
     vault = VaultClient()
-
-    # Store a secret (encrypted at rest, scoped to this agent)
-    vault.put("OPENAI_API_KEY", "sk-...")
-
-    # Retrieve it
-    key = vault.get("OPENAI_API_KEY")
+    generated = token_hex(32)
+    version = vault.put("CRM_SIGNING_KEY", generated)  # each run adds a version
+    if vault.get("CRM_SIGNING_KEY") == generated:
+        print(f"version {version} is current")
 
 if __name__ == "__main__":
     main()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import re
 import sys
 from pathlib import Path
@@ -27,45 +28,46 @@ def python(cluster: DevCluster, identity: str, code: str, *args: str, **env: str
 
 
 def test_store_and_get(cluster: DevCluster) -> None:
-    python(cluster, "acme-corp/my-agent", RUN, str(EXAMPLES / "store_and_get.py"))
-    assert python(cluster, "acme-corp/my-agent", GET, "OPENAI_API_KEY") == "sk-...\n"
+    told = python(cluster, "acme/helpdesk", RUN, str(EXAMPLES / "store_and_get.py"))
+    assert re.fullmatch(r"version \d+ is current\n", told)
+    assert re.fullmatch(r"[0-9a-f]{64}\n", python(cluster, "acme/helpdesk", GET, "CRM_SIGNING_KEY"))
 
 
 def test_batch(cluster: DevCluster) -> None:
-    put = "from hexr import vault; vault.put('OPENAI_API_KEY', 'sk-12345678'); vault.put('ANTHROPIC_API_KEY', 'sk-ant')"
-    python(cluster, "acme-corp/my-agent", put)
-    told = python(cluster, "acme-corp/my-agent", RUN, str(EXAMPLES / "batch.py"))
-    assert told == "OpenAI key starts with: sk-12345...\n"
+    put = "from hexr import vault; vault.put('CRM_SIGNING_KEY', 'first'); vault.put('SHOP_SIGNING_KEY', 'second')"
+    python(cluster, "acme/helpdesk", put)
+    told = python(cluster, "acme/helpdesk", RUN, str(EXAMPLES / "batch.py"))
+    crm, shop = (hmac.digest(key, b"ticket 4711 closed", "sha256").hex() for key in (b"first", b"second"))
+    assert told == f"signature for crm: {crm}\nsignature for shop: {shop}\n"
 
 
 @pytest.mark.long
 def test_scopes(cluster: DevCluster) -> None:
-    python(cluster, "acme/my-agent", FRAGMENT, str(EXAMPLES / "scopes.py"))
-    assert python(cluster, "acme/my-agent/researcher", GET, "RESEARCH_DB_KEY") == "value\n"
-    assert python(cluster, "acme/my-agent/writer", GET, "SHARED_KEY") == "value\n"
-    denied = cluster.run("acme/my-agent/writer", sys.executable, "-c", GET, "RESEARCH_DB_KEY")
+    python(cluster, "acme/helpdesk", FRAGMENT, str(EXAMPLES / "scopes.py"))
+    assert python(cluster, "acme/helpdesk/refunds", GET, "PAYMENTS_TOKEN") == "example-payments\n"
+    assert python(cluster, "acme/helpdesk/triage", GET, "TICKETS_TOKEN") == "example-tickets\n"
+    denied = cluster.run("acme/helpdesk/triage", sys.executable, "-c", GET, "PAYMENTS_TOKEN")
     assert denied.returncode == 1
     assert "AccessDeniedError" in denied.stderr
     scope = "import sys; from hexr.vault import get_secret; print(get_secret(sys.argv[1]).scope)"
-    assert python(cluster, "acme/my-agent/writer", scope, "SHARED_KEY") == "spiffe://hexr.cloud/agent/acme/my-agent/*\n"
-    own = python(cluster, "acme/my-agent/researcher", scope, "RESEARCH_DB_KEY")
-    assert own == "spiffe://hexr.cloud/agent/acme/my-agent/researcher\n"
+    assert python(cluster, "acme/helpdesk/triage", scope, "TICKETS_TOKEN") == "spiffe://hexr.cloud/agent/acme/helpdesk/*\n"
+    own = python(cluster, "acme/helpdesk/refunds", scope, "PAYMENTS_TOKEN")
+    assert own == "spiffe://hexr.cloud/agent/acme/helpdesk/refunds\n"
 
 
 @pytest.mark.long
 def test_smart_agent(cluster: DevCluster) -> None:
     with provider() as server:
-        told = python(
-            cluster, "acme-corp/smart-agent", RUN, str(EXAMPLES / "smart_agent.py"), OPENAI_BASE_URL=f"{server.url}/v1"
-        )
-    assert told == "Stored secrets: ['OPENAI_API_KEY', 'SLACK_WEBHOOK']\n"
+        told = python(cluster, "acme/helpdesk", RUN, str(EXAMPLES / "smart_agent.py"), OPENAI_BASE_URL=f"{server.url}/v1")
+    assert told == "All is well.\n"
     (request,) = server.requests
-    assert request.headers["authorization"] == "Bearer sk-proj-..."
-    assert request.body["messages"] == [{"role": "user", "content": "Generate a status report"}]
+    assert request.headers["authorization"] == "Bearer example-openai"
+    prompt = "Which team should handle this ticket? I was charged twice for one order."
+    assert request.body["messages"] == [{"role": "user", "content": prompt}]
 
 
 def test_another_identity_is_refused(cluster: DevCluster) -> None:
-    done = cluster.run("acme-corp/other", sys.executable, "-c", RUN, str(EXAMPLES / "store_and_get.py"))
+    done = cluster.run("acme/other", sys.executable, "-c", RUN, str(EXAMPLES / "store_and_get.py"))
     assert done.returncode == 1
     assert "IdentityError: this process is not the agent that it declares" in done.stderr
 

@@ -19,6 +19,8 @@ PRELUDE = "from hexr import vault\n"
 # A watch never returns, and a call with three dots is only an outline. The rotations need a service, and have their own tests.
 NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|\bapply=")
 
+FIRST_PROGRAM = blocks("docs/python.md")[0][1]
+
 ROLE_TESTS = """
 import pytest
 from hexr import AccessDeniedError, hexr_agent, vault
@@ -104,13 +106,14 @@ def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Newcomer]:
 def test_in_an_empty_directory(user: Newcomer) -> None:
     with provider() as model:  # the page's keys are readable, so no broker leads to the laptop's stand-in
         said = user.run_the_page(f"env OPENAI_BASE_URL={model.url}/v1 python agent.py")
+    said += user.run(FIRST_PROGRAM.replace("helpdesk", "another"))
 
-    assert user.followed[:2] == ["hexrd put ANTHROPIC_API_KEY", 'name="my-agent", tenant="acme-corp"']
+    assert user.followed == ["hexrd put SHOP_SIGNING_KEY", 'name="helpdesk", tenant="acme"']
     assert "--import" not in said
-    assert "OpenAI key starts with: sk-..." in said
-    assert model.requests[0].headers["authorization"] == "Bearer sk-proj-..."
-    assert re.search("(?s)SLACK_WEBHOOK.*`hexrd list --all-scopes`", user.sh("hexrd list"))
-    assert "RESEARCH_DB_KEY" in user.sh("hexrd list --scope researcher")
+    assert "signature for shop: " in said
+    assert model.requests[0].headers["authorization"] == "Bearer example-openai"
+    assert re.search("(?s)TICKETS_TOKEN.*`hexrd list --all-scopes`", user.sh("hexrd list"))
+    assert "PAYMENTS_TOKEN" in user.sh("hexrd list --scope refunds")
 
 
 @pytest.mark.long
@@ -118,6 +121,7 @@ def test_after_the_readmes_import(user: Newcomer) -> None:
     user.import_key()
     with provider() as model:  # for the runs as another agent, which has no hidden key
         user.laptop.env["OPENAI_BASE_URL"] = f"{model.url}/v1"
+        user.run(FIRST_PROGRAM.replace("CRM_SIGNING_KEY", "OPENAI_API_KEY"))  # puts and gets the hidden key
         user.run_the_page()
 
     assert user.followed[:3] == [
@@ -131,12 +135,12 @@ def test_after_the_readmes_import(user: Newcomer) -> None:
 
 
 def test_plain_python(user: Newcomer) -> None:
-    user.write("declared.py", blocks("docs/python.md")[0][1])
-    user.write("bare.py", "from hexr import vault\nprint(vault.get('OPENAI_API_KEY'))\n")
+    user.write("declared.py", FIRST_PROGRAM)
+    user.write("bare.py", "from hexr import vault\nprint(vault.get('CRM_SIGNING_KEY'))\n")
     for command in ("python declared.py", "python -m bare"):
         assert f"Error: use `hexrd run -- {command}`" in user.sh(f"{command} private-argument", status=1)
         said = user.sh(f"hexrd run -- {command}")
-    assert said.endswith("\nsk-...\n")
+    assert re.search(r"\n[0-9a-f]{64}\n$", said)
 
 
 @pytest.mark.long

@@ -3,9 +3,9 @@
     from hexr import hexr_agent
     from hexr.vault import VaultClient
 
-    @hexr_agent(name="my-agent", tenant="acme-corp")
+    @hexr_agent(name="helpdesk", tenant="acme")
     def main():
-        key = VaultClient().get("OPENAI_API_KEY")
+        token = VaultClient().get("TICKETS_TOKEN")
 
 Who the process is comes from its X.509-SVID (SPIFFE_ENDPOINT_SOCKET), where the
 nodes are from HEXR_ADDR or HEXR_VAULT_URL.

@@ -24,9 +24,9 @@ _traced: ContextVar[Agent | None] = ContextVar("hexr_traced", default=None)  # w
 def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any) -> Callable[[F], F]:
     """Declares which agent, and which of its roles, a function, a class or an object runs as.
 
-        @hexr_agent(name="my-agent", tenant="acme")
+        @hexr_agent(name="helpdesk", tenant="acme")
         def main():
-            key = VaultClient().get("OPENAI_API_KEY")
+            token = VaultClient().get("TICKETS_TOKEN")
 
     With several roles, decorate each tool's function, create each model's key inside its role, and run the framework
     itself outside any role, as ``main``:

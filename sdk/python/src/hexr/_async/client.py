@@ -212,8 +212,8 @@ class AsyncVaultClient:
     ) -> int:
         """Writes the next version of a secret, and returns its number.
 
-            await vault.put("OPENAI_API_KEY", "sk-...")
-            await vault.put("db/password", "...", scope="researcher", rotation="90d")
+            await vault.put("TICKETS_TOKEN", token)
+            await vault.put("db/password", password, scope="refunds", rotation="90d")
 
         scope: a process of this agent, which alone reads it then, or a full scope. By default every process of the
             agent may read it.

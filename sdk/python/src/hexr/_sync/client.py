@@ -213,8 +213,8 @@ class VaultClient:
     ) -> int:
         """Writes the next version of a secret, and returns its number.
 
-            vault.put("OPENAI_API_KEY", "sk-...")
-            vault.put("db/password", "...", scope="researcher", rotation="90d")
+            vault.put("TICKETS_TOKEN", token)
+            vault.put("db/password", password, scope="refunds", rotation="90d")
 
         scope: a process of this agent, which alone reads it then, or a full scope. By default every process of the
             agent may read it.
