@@ -73,7 +73,7 @@ func (c *connection) readClientSecret() error {
 		c.cmd.PrintErrln("hexrd: reading the OAuth client's secret")
 		c.secretFile = ""
 	}
-	secret, err := readValue(c.cmd, c.secretFile)
+	secret, err := readValue(c.cmd, "--client-secret-file", c.secretFile)
 	if err != nil {
 		return fmt.Errorf("client secret: %w", err)
 	}

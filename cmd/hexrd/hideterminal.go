@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -32,8 +33,8 @@ func hideTerminalOf(cmd *cobra.Command) hide.Terminal {
 	return hideTerminal{in, out, before}
 }
 
-// prompt first discards pending input: a "y" that was meant for the program must not approve a host.
-func (t hideTerminal) prompt(text string) {
+// reset discards pending input: a "y" that was meant for the program must not approve a host.
+func (t hideTerminal) reset() {
 	fd := int(t.in.Fd())
 	_, _ = term.MakeRaw(fd) // which makes an unfinished line readable
 	if unix.SetNonblock(fd, true) == nil {
@@ -43,11 +44,11 @@ func (t hideTerminal) prompt(text string) {
 		_ = unix.SetNonblock(fd, false)
 	}
 	_ = term.Restore(fd, t.before)
-	_, _ = fmt.Fprint(t.out, text)
 }
 
 func (t hideTerminal) Confirm(question string) bool {
-	t.prompt(question)
+	t.reset()
+	_, _ = fmt.Fprint(t.out, question)
 	line, err := bufio.NewReader(t.in).ReadString('\n')
 	if err != nil {
 		_, _ = fmt.Fprintln(t.out)
@@ -57,8 +58,14 @@ func (t hideTerminal) Confirm(question string) bool {
 }
 
 func (t hideTerminal) ReadSecret(prompt string) (string, error) {
-	t.prompt(prompt)
-	value, err := readHidden(int(t.in.Fd()))
-	_, _ = fmt.Fprintln(t.out)
-	return string(value), err
+	t.reset()
+	answers, err := askHidden(t.in, t.out, prompt)
+	switch {
+	case errors.Is(err, errPaste): // this key stays unchanged, and the session continues with the next
+		_, _ = fmt.Fprintln(t.out, "hexrd:", err)
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	return string(answers[0]), nil
 }

@@ -83,24 +83,25 @@ func scanPassphrase(in io.Reader) (passphrase, error) {
 }
 
 // readPassphrase needs the same answer to each prompt. Without a terminal it reads one line.
-func readPassphrase(cmd *cobra.Command, prompts ...string) (p passphrase, _ error) {
+func readPassphrase(cmd *cobra.Command, prompts ...string) (passphrase, error) {
 	keyboard := keyboardOf(cmd)
 	if keyboard == nil {
 		return scanPassphrase(cmd.InOrStdin())
 	}
-	for i, prompt := range prompts {
-		cmd.PrintErr(prompt)
-		typed, err := readHidden(int(keyboard.Fd()))
-		cmd.PrintErrln()
+	answers, err := askHidden(keyboard, cmd.ErrOrStderr(), prompts...)
+	switch {
+	case errors.Is(err, errPaste):
+		return nil, exit.Usagef("the passphrase: %w, so nothing was written", err)
+	case err != nil:
+		return nil, fmt.Errorf("read the passphrase: %w", err)
+	}
+	for _, typed := range answers {
 		switch {
-		case err != nil:
-			return nil, fmt.Errorf("read the passphrase: %w", err)
 		case len(typed) == 0:
 			return nil, exit.Usagef("no passphrase was entered")
-		case i > 0 && !bytes.Equal(typed, p):
+		case !bytes.Equal(typed, answers[0]):
 			return nil, exit.Usagef("the passphrases differ, so nothing was written")
 		}
-		p = typed
 	}
-	return p, nil
+	return answers[0], nil
 }

@@ -29,7 +29,7 @@ func readBoundValue(cmd *cobra.Command, file string) (*hexrv1.Binding, []byte, e
 	if err != nil {
 		return nil, nil, exit.WrongUsage(err)
 	}
-	value, err := readValue(cmd, file)
+	value, err := readValue(cmd, "--file", file)
 	if err != nil || b == nil {
 		return nil, value, err
 	}

@@ -140,7 +140,7 @@ func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet str
 	case length != 0:
 		o.Generate = client.Password(length, alphabet)
 	default:
-		o.Value, err = readValue(cmd, file)
+		o.Value, err = readValue(cmd, "--file", file)
 	}
 	return err
 }

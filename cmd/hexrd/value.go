@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -20,22 +21,45 @@ import (
 
 const maxValue = 1 << 20
 
-// readValue reads a secret's value from the file, from standard input, or from a prompt.
-func readValue(cmd *cobra.Command, file string) ([]byte, error) {
+// readValue reads a secret's value from the file, from standard input, or from a prompt. fileFlag is the flag that names the file.
+func readValue(cmd *cobra.Command, fileFlag, file string) (value []byte, err error) {
 	if _, err := clientConfig(cmd); err != nil { // before somebody types a key in vain
 		return nil, err
 	}
 	endBySignal()
-	in := cmd.InOrStdin()
-	if f, ok := in.(*os.File); ok && file == "" && term.IsTerminal(int(f.Fd())) {
-		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Value (hidden; one line, use --file for more): ")
-		value, err := readHidden(int(f.Fd()))
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
-		if err == nil && len(value) == 0 {
-			err = exit.Usagef("no value was entered, so nothing was changed")
-		}
-		return value, err
+	if keyboard := keyboardOf(cmd); keyboard != nil && file == "" {
+		value, err = askValue(keyboard, cmd.ErrOrStderr(), fileFlag)
+	} else {
+		value, err = readValueFile(cmd.InOrStdin(), file)
 	}
+	if errors.Is(err, errPaste) {
+		return nil, exit.Usagef("%w, so nothing was changed: use %s FILE or a pipe", err, fileFlag)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if value = client.WithoutNewline(withoutMark(value)); len(value) == 0 && file != os.DevNull {
+		return nil, exit.Usagef("the value is empty, so nothing was changed: check the command's input, or use %s %s to store an empty value", fileFlag, os.DevNull)
+	}
+	if doubt := doubtAbout(value); doubt != "" {
+		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
+	}
+	return value, nil
+}
+
+func askValue(keyboard *os.File, screen io.Writer, fileFlag string) ([]byte, error) {
+	answers, err := askHidden(keyboard, screen, "Value (hidden; one line, use "+fileFlag+" for more): ")
+	if err != nil {
+		return nil, err
+	}
+	if len(answers[0]) == 0 {
+		return nil, exit.Usagef("no value was entered, so nothing was changed")
+	}
+	return answers[0], nil
+}
+
+// readValueFile reads a file to its end. The names "" and "-" stand for in.
+func readValueFile(in io.Reader, file string) ([]byte, error) {
 	if file != "" && file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
@@ -51,11 +75,8 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, exit.Usagef("the value is larger than %d bytes", maxValue)
 	}
-	if value = client.WithoutNewline(withoutMark(value)); len(value) == 0 && file != os.DevNull {
-		return nil, exit.WrongUsage(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
-	}
-	if doubt := doubtAbout(value); doubt != "" {
-		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
+	if f, ok := in.(*os.File); ok && terminal(f) != nil && slices.ContainsFunc(bytes.Split(value, []byte("\n")), mayBeCut) {
+		return nil, errPaste
 	}
 	return value, nil
 }

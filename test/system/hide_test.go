@@ -116,6 +116,7 @@ func TestHideAsks(t *testing.T) {
 	hideOnTerminal(t, home, "~/call a.test b.test; echo serving; read line", "serving", ctrlC,
 		"--broker none", "", "a.test  X-Key: {}  hide? [y/N]", "y\n", "b.test  X-Key: {}  hide? [y/N]", "n\n")
 	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", "a-mistyped-value\n", "Replace that? [y/N]", "\n")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", watchedKey+"\nmore\n", "several lines", "", "unchanged", "")
 	check("hexrd hide ~/call a.test b.test", "accepted by a.test.*refused by b.test")
 	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", watchedKey+"\n")
 	check("hexrd run ~/call a.test b.test; ! hexrd get A_KEY", "accepted by a.test\naccepted by b.test")
