@@ -17,6 +17,7 @@ func newDeleteCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer warnOfCovered(ctx, cmd, c, resp.GetPath(), resp.GetScope())
 			defer warnOfSurvivors(ctx, cmd, c, resp.GetPath(), scope)
 			undelete := "hexrd undelete " + resp.GetPath()
 			if shortScope(resp.GetScope()) == projectOf(cmd) {

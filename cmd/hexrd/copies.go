@@ -22,8 +22,22 @@ func warnOfShadows(ctx context.Context, cmd *cobra.Command, c *client.Client, pa
 
 // warnOfSurvivors tells a provisioner which copies a deletion has left.
 func warnOfSurvivors(ctx context.Context, cmd *cobra.Command, c *client.Client, path, scope string) {
-	live := func(s *hexrv1.SecretInfo) bool { return s.GetDeletedAt() == nil && !s.GetDestroyed() }
-	warnOfCopies(ctx, cmd, c, path, scope, live, "was not deleted")
+	warnOfCopies(ctx, cmd, c, path, scope, calls.IsLive, "was not deleted")
+}
+
+// warnOfCovered tells a provisioner that the readers of a deleted secret do not fall back to a broader one.
+func warnOfCovered(ctx context.Context, cmd *cobra.Command, c *client.Client, path, scope string) {
+	if who, err := calls.WhoAmI(ctx, c); err != nil || who.GetClass() != "provisioner" {
+		return
+	}
+	switch covered, err := calls.Covered(ctx, c, path, scope); {
+	case err != nil:
+		cmd.PrintErrf("hexrd: warning: could not look for copies of %s in broader scopes: %v\n", path, err)
+	case covered != nil && calls.IsLive(covered):
+		cmd.PrintErrf("hexrd: warning: %s now gets NOT_FOUND for %s, because the deleted secret shadows the one that %s shares for as long as it can be undeleted. "+
+			"To uncover the shared one, permanently remove the deleted one with `hexrd destroy %[2]s --all --scope '%[4]s'%s`\n",
+			shortScope(scope), path, shortScope(covered.GetScope()), scope, callerFlags(cmd))
+	}
 }
 
 // warnOfCopies names the narrower copies that matter after a change. The change was made, so a failure is only a warning too.

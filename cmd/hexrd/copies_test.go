@@ -78,7 +78,7 @@ func TestFindALeakedKey(t *testing.T) {
 	ann.says("delete KEY --tenant acme", "", 3, "was not deleted")
 	ann.says("put KEY --tenant acme", "second", 2, "acme/(bot|crew/writer) has its own KEY .* shadows")
 	bot.says("get KEY", "", 1, "^leaked$")
-	ann.says("delete KEY --agent acme/bot", "", 0, "warning")
+	ann.says("delete KEY --agent acme/bot", "", 1, "warning")
 	followWarnings(t, ann.says("rotate KEY --tenant acme", "third", 1, `acme/bot has its own KEY \(deleted\)`))
 	for _, agent := range []keyHolder{bot, writer, own} {
 		agent.says("get KEY", "", 1, "^third$")
@@ -90,6 +90,30 @@ func TestFindALeakedKey(t *testing.T) {
 	if rest := followWarnings(t, ann.says("put MANY --tenant acme", "new", maxNamedCopies, "shadows")); !strings.Contains(rest, "acme/a10/*") {
 		t.Errorf("the last copy is not listed: %s", rest)
 	}
+}
+
+func TestDeletingAnOverride(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	ann, writer := newKeyHolder(t, c, "/hexr/provisioner/acme/ann"), newKeyHolder(t, c, "/agent/acme/crew/writer")
+	const role, agent, tenant = " --scope spiffe://hexr.cloud/agent/acme/crew/writer", " --agent acme/crew", " --tenant acme"
+	ann.exits(0, "put KEY --broker openai"+role, "the-role's")
+	ann.exits(0, "put KEY"+agent, "acme/crew")
+	ann.exits(0, "put KEY"+tenant, "acme")
+	for _, step := range []struct{ scope, sharer string }{{role, "acme/crew"}, {agent, "acme"}} {
+		warning := ann.says("delete KEY"+step.scope, "", 1, "NOT_FOUND .* "+step.sharer+" shares")
+		writer.exits(exit.NotFound, "get KEY", "")
+		followWarnings(t, warning)
+		writer.says("get KEY", "", 1, "^"+step.sharer+"$")
+	}
+	ann.says("delete KEY"+tenant, "", 0, "warning")
+	ann.exits(0, "put KEY"+agent, "nothing to uncover")
+	ann.says("delete KEY"+agent, "", 0, "warning")
+
+	writer.exits(0, "put OWN", "shadows nothing")
+	ann.exits(0, "put OWN"+tenant, "acme")
+	ann.says("delete OWN"+agent, "", 0, "warning")
+	writer.says("get OWN", "", 1, "^acme$")
 }
 
 func TestImportWarnsOfRotatedKeys(t *testing.T) {

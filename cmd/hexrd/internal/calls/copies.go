@@ -19,6 +19,35 @@ func NarrowerCopies(ctx context.Context, c *client.Client, path, scope string) (
 // Shadows reports whether a narrower copy takes precedence over a secret that a provisioner wrote. A deleted copy still does.
 func Shadows(narrower *hexrv1.SecretInfo) bool { return narrower.GetByProvisioner() }
 
+// IsLive reports whether a listed secret has a value, and is not deleted.
+func IsLive(s *hexrv1.SecretInfo) bool {
+	return s.GetDeletedAt() == nil && !s.GetDestroyed()
+}
+
+// Covered returns the broader secret that reads would find if the one at path in a full scope were destroyed. It returns nil if there
+// is none, or if reads find it already. It needs a provisioner or an operator.
+func Covered(ctx context.Context, c *client.Client, path, scope string) (*hexrv1.SecretInfo, error) {
+	agent, tenant := hexrv1.SplitID(scope), hexrv1.SplitID(scope)
+	tenant.Agent = ""
+	var copies []*hexrv1.SecretInfo
+	for _, scope := range slices.Compact([]string{scope, agent.Scope(), tenant.Scope()}) {
+		all, err := list(ctx, c, client.ListOptions{Prefix: path, Scope: scope})
+		if err != nil {
+			return nil, err
+		}
+		copies = append(copies, slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetPath() != path || s.GetOnlyBinding() })...)
+	}
+	if len(copies) < 2 || preferred(copies).GetScope() != scope {
+		return nil, nil
+	}
+	return preferred(copies[1:]), nil
+}
+
+// preferred returns the copy that a read finds: the narrowest that a provisioner wrote, or else the narrowest.
+func preferred(narrowestFirst []*hexrv1.SecretInfo) *hexrv1.SecretInfo {
+	return narrowestFirst[max(0, slices.IndexFunc(narrowestFirst, Shadows))]
+}
+
 // LacksAllScopes reports whether the cluster's feature level is too low to list all scopes. Check it before a listing that the user
 // did not ask for: trying would raise a dev cluster's level, which cannot be undone.
 func LacksAllScopes(ctx context.Context, c *client.Client) bool {
