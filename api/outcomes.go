@@ -60,7 +60,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_CONFLICT:  errConflict,
 	fsmpb.Outcome_OUTCOME_SHADOWED: refusal.New(codes.FailedPrecondition, "SHADOWED",
 		"this path is shadowed by a provisioned secret or a role's own, which would be read instead. "+
-			"Use another path, or destroy that secret (deleting it is not enough)"),
+			"To replace a role's own secret, name the role as the scope. Otherwise use another path, or destroy that secret (deleting it is not enough)"),
 	fsmpb.Outcome_OUTCOME_EXPIRED: errExpired,
 	fsmpb.Outcome_OUTCOME_BLOCKED: errBlocked,
 	fsmpb.Outcome_OUTCOME_QUOTA:   errQuota,

@@ -19,22 +19,29 @@ import (
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// readBoundValue reads a binding with its exchange from the flags, and then the value, in the form that brokers expect.
-func readBoundValue(cmd *cobra.Command, file string) (*hexrv1.Binding, []byte, error) {
+// bindingWithExchange reads a binding and its exchange from the flags. It returns nil without --broker.
+func bindingWithExchange(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	b, err := bindingOf(cmd)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	exchange, err := targets.ExchangeFromFlags(cmd.Flags(), b)
 	if err != nil {
-		return nil, nil, exit.WrongUsage(err)
+		return nil, exit.WrongUsage(err)
 	}
+	if b != nil {
+		b.Exchange = exchange
+	}
+	return b, nil
+}
+
+// readBoundValue reads the value for a binding, which may be nil. It returns both in the form that brokers expect.
+func readBoundValue(cmd *cobra.Command, b *hexrv1.Binding, file string) (*hexrv1.Binding, []byte, error) {
 	value, err := readValue(cmd, "--file", file)
 	if err != nil || b == nil {
 		return nil, value, err
 	}
-	b.Exchange = exchange
-	switch exchange.GetKind() {
+	switch b.GetExchange().GetKind() {
 	case hexrv1.Exchange_KIND_UNSPECIFIED:
 		b, err = targets.ForValue(string(value), b, nil)
 	case hexrv1.Exchange_GITHUB_APP:

@@ -116,7 +116,11 @@ func newRequestApproveCommand() *cobra.Command {
 	var opts client.PutOptions
 	cmd := answerCommand("approve ID", "Approve a request by storing the secret",
 		func(ctx context.Context, cmd *cobra.Command, o output, c *client.Client, r *hexrv1.SecretRequest) error {
-			binding, value, err := readBoundValue(cmd, file)
+			binding, err := bindingWithExchange(cmd)
+			if err != nil {
+				return err
+			}
+			binding, value, err := readBoundValue(cmd, binding, file)
 			if err != nil {
 				return err
 			}
