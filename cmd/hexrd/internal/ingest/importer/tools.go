@@ -27,6 +27,7 @@ const (
 	googleAdvice    = "from Google Secret Manager: use `gcloud secrets versions access latest --secret NAME" + toPut
 	manifestAdvice  = "a Kubernetes manifest: use --from kubernetes"
 	terraformAdvice = "Terraform's state: use `terraform output -json" + toImport
+	consulAdvice    = "a Consul export, whose values are in base64: if they are all text, use `jq 'map({key, value: (.value | @base64d)})' FILE" + toImport
 	bitwardenAdvice = "from Bitwarden's password manager: use `bw get password ITEM" + toPut
 )
 
@@ -69,8 +70,9 @@ var toolMembers = strings.Fields(`ARN CreatedDate Name SecretBinary SecretString
 	attributes contentType id kid managed name previousVersion tags value
 	object organizationId projectId key note creationDate revisionDate`)
 
-// itemShapes match an item of a list. As a whole input, the first four would be two secrets each.
+// itemShapes match an item of a list. As a whole input, each of the first five would be several secrets.
 var itemShapes = append([]shape{
+	{members: "key flags value", advice: consulAdvice},
 	{members: "key value", read: pair("key", "value")},
 	{members: "name value", read: pair("name", "value")},
 	{members: "secretKey secretValue", read: pair("secretKey", "secretValue")},

@@ -34,6 +34,7 @@ var toolOutputs = map[string]string{
 	`{"secrets": [{"secretKey": "a", "secretValue": "hunter2"}]}`:                 `infisical export`,
 	`{"a": "ENC[hunter2]", "sops": {"mac": "m"}}`:                                 `sops decrypt`,
 	`{"format_version": "1.0", "terraform_version": "1", "values": {}}`:           `terraform output -json`,
+	`[{"key": "a", "flags": 0, "value": "aHVudGVyMg=="}]`:                         `Consul export, whose values are in base64`,
 
 	// A user's own names are not mistaken for a tool's.
 	`{"Parameters": [{"Name": "a", "Value": "b"}], "c": "d"}`: `a="b" c="d" `,
