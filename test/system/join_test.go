@@ -181,3 +181,20 @@ func TestTokenOnStandardInput(t *testing.T) {
 	n2.launch(strings.NewReader(n1.call(operator, "", "token", "create", "n2")), "start", "--join", n1.addr, "--token-file", "-")
 	n2.logs("node runs")
 }
+
+func TestJoinWithAClusterOfItsOwn(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	ca := testcluster.NewAuthority(t)
+	n1, n2 := newMachine(t, ca, "n1"), newMachine(t, ca, "n2")
+	n2.launch(nil, "start", "--bootstrap")
+	n2.logs("node runs")
+	for _, args := range [][]string{{"start", "--bootstrap"}, {"start"}, {"join", n2.addr}} {
+		n1.launch(nil, args...)
+		n1.logs("node runs")
+		if said := strings.Contains(n1.stderr.String(), "joined nothing"); said != (args[0] == "join") {
+			t.Errorf("%v says that it joined nothing: %v", args, said)
+		}
+		n1.signal(syscall.SIGTERM)
+	}
+}
