@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
 func TestImportReport(t *testing.T) {
@@ -25,5 +26,19 @@ func TestImportReport(t *testing.T) {
 		{"odd", oddName + `for text in '"' '{"A": 1}' A=op://a/b/c; do echo "$text" >"$f"; hexrd run --import "$f" true || hexrd run true; done; ` +
 			`rm "$f"; hexrd run --import "$f" true || hexrd import "$f" || ! hexrd import --from json "$f"`, noEscape},
 		{"link", "echo OPENAI_API_KEY=$key >~/.env; ln -s ~/.env .env; rewrite", `rewrote \S*~/.env with`},
+	})
+}
+
+func TestAccountTokensForBrowsers(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	const (
+		write  = `write VITE_VERCEL_ACCESS_TOKEN=a81f3c9d7e; `
+		show   = `; hexrd run sh -c 'echo "[$VITE_VERCEL_ACCESS_TOKEN]"'; cat .env`
+		listed = "secret but readable +to hide it\n +VITE_VERCEL_ACCESS_TOKEN +.the program gives it to browsers.*"
+	)
+	runRewriteSteps(t, []projectStep{
+		{"imported", write + "hexrd run --import .env true" + show, listed + `\[a81f3c9d7e]`},
+		{"rewritten", write + "rewrite" + show, listed + `\[]\n\w+=a81f3c9d7e`},
 	})
 }

@@ -20,8 +20,10 @@ func adviceOn(s *hexrv1.SecretInfo, dev bool) *advice {
 		return nil
 	case watchable && verdict.Kind == visibility.Database:
 		return &advice{"For PostgreSQL:", "hexrd run --as " + readers(s.GetScope()) + " --import .env --allow-host HOST -- true"}
-	case verdict.Reason != "" && (watchable || verdict.Kind != visibility.Key):
+	case verdict.Kind != visibility.Key:
 		return &advice{Text: strings.ToUpper(verdict.Reason[:1]) + verdict.Reason[1:] + "."}
+	case verdict.Reason != "": // `hexrd hide` can't find it in requests, and it may have come from no file
+		return &advice{"To hide it:", "hexrd put " + name + " --broker custom --to https://HOST " + ownerFlags(id)}
 	case watchable:
 		return &advice{"To hide it:", "hexrd hide --as " + readers(s.GetScope()) + " -- COMMAND"}
 	}

@@ -31,3 +31,10 @@ func TestAdviceOnReadableSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceOnAShortKeyNeedsNoFile(t *testing.T) {
+	got := adviceOn(&hexrv1.SecretInfo{Path: "SEARCH_KEY", Scope: "spiffe://td/agent/dev/crew/*", Size: 11}, true)
+	if want := (advice{"To hide it:", "hexrd put SEARCH_KEY --broker custom --to https://HOST --agent dev/crew"}); *got != want {
+		t.Errorf("got %q", *got)
+	}
+}

@@ -20,6 +20,9 @@ const Unread = "\x00"
 // MinWatched is the length from which a value does not match a part of a request by chance.
 const MinWatched = 20
 
+// minSendable is the length of the shortest headerValue.
+const minSendable = 8
+
 // Variable is what a command knows about a variable. Only Name and Value are required.
 type Variable struct {
 	Name, Value  string
@@ -47,6 +50,7 @@ type Verdict struct {
 	Kind   Kind
 	Preset presets.Service // of a Key; without a Name if the service is in doubt
 	Unsure bool            // the name fits a Local value too, so only a watched request shows that it is a Key
+	InFile bool            // like a Plain value, it is left to the loader of a rewritten file, so that other files can override it
 	Reason string          // why hexrd does not recommend `hexrd hide`
 }
 
@@ -68,17 +72,21 @@ var (
 
 // Judge decides what a variable is, for imports, `hexrd put`, `hexrd hide` and the console.
 func Judge(v Variable) Verdict {
+	const forBrowsers = "the program gives it to browsers"
 	name := strings.ReplaceAll(v.Name, "-", "_")
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "secrets/"), "shared/") // such a folder says nothing about its contents
 	unread := v.Value == Unread
+	setting := !unread && isSetting(v.Name, v.Value)
 	address := strings.Contains(v.Value, "://") || unread && addressName.MatchString(name)
 	switch {
 	case environ.IsOwn(v.Name):
 		return Verdict{Kind: Own, Reason: "`hexrd run` chooses the cluster and the agent"}
-	case !unread && isSetting(v.Name, v.Value):
+	case setting && v.Value != "" && browserName.MatchString(name) && accountToken.MatchString(name):
+		return Verdict{Kind: Local, InFile: true, Reason: forBrowsers}
+	case setting:
 		return Verdict{Kind: Plain, Reason: "it looks like no credential"}
 	case browserName.MatchString(name):
-		return Verdict{Kind: Local, Reason: "the program gives it to browsers"}
+		return Verdict{Kind: Local, Reason: forBrowsers}
 	case awsName.MatchString(name):
 		return Verdict{Kind: Local, Reason: "the program signs with it; `hexrd cloud put` needs no key"}
 	case pgurl.Is(v.Value), unread && databaseName.MatchString(name):
@@ -89,7 +97,7 @@ func Judge(v Variable) Verdict {
 		return Verdict{Kind: Other, Reason: "not an HTTP key: the program needs the value"}
 	case isLocal(name) && isLocal(strings.Replace(name, "_SECRET_KEY", "_KEY", 1)): // CLERK_SECRET_KEY is only sent
 		return Verdict{Kind: Local, Reason: "the program may need the value to sign, encrypt, compare or log in"}
-	case !unread && !IsSendable(v.Value):
+	case !unread && !IsSendable(v.Value), 0 < v.Size && v.Size < minSendable:
 		return Verdict{Kind: Other, Reason: "not an HTTP key: too short, or not one line of ASCII"}
 	}
 	verdict := Verdict{Kind: Key, Preset: presets.Service{}.In(v.Name), Unsure: isLocal(name)}

@@ -30,6 +30,8 @@ var (
 	// A web framework copies these into the code that it serves.
 	browserName = lazyregexp.New(`^((NEXT|EXPO|NUXT)_PUBLIC|VITE|REACT_APP)_`)
 	neverPublic = lazyregexp.New(`SECRET|PASSWORD|PRIVATE|SERVICE_ROLE`)
+	// These open a developer's account. The access tokens of other services, such as Mapbox, are made for browsers.
+	accountToken = lazyregexp.New(`_(VERCEL|NETLIFY|GITHUB|GITLAB|SUPABASE|CLOUDFLARE|SENTRY|NPM|PERSONAL)_((ACCESS|API|AUTH)_)?TOKEN$`)
 
 	// Words, numbers and paths.
 	plainValue = lazyregexp.New(`^[\pL\d ,.:/\\_~*#-]*$`)
