@@ -263,7 +263,8 @@ class AsyncVaultClient:
         return await self._change(path, scope, request)
 
     async def delete(self, path: str, *, scope: str | None = None) -> None:
-        """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none."""
+        """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none.
+        Without a scope, it deletes the agent's secret, even if the calling role has its own."""
         await self._change(path, scope, _api.delete(path, scope))
 
     async def undelete(self, path: str, *, scope: str | None = None) -> int:

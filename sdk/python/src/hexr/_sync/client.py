@@ -264,7 +264,8 @@ class VaultClient:
         return self._change(path, scope, request)
 
     def delete(self, path: str, *, scope: str | None = None) -> None:
-        """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none."""
+        """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none.
+        Without a scope, it deletes the agent's secret, even if the calling role has its own."""
         self._change(path, scope, _api.delete(path, scope))
 
     def undelete(self, path: str, *, scope: str | None = None) -> int:
