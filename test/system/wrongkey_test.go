@@ -71,7 +71,7 @@ func TestRolesValueWinsOverTheFiles(t *testing.T) {
 	runRewriteSteps(t, []projectStep{
 		{"shop", "write DATABASE_URL=postgres://a:shared@db; rewrite --proxy=only; echo postgres://a:own@db | hexrd put DATABASE_URL --scope writer", named},
 		{"shop", "hexrd run --as dev/shop/writer printenv DATABASE_URL; ! hexrd run --as dev/shop/reader printenv DATABASE_URL", "^postgres://a:own@db\n$"},
-		{"shop", "echo postgres://a:shared@db | hexrd put DATABASE_URL 2>said; ! grep warning said", "version 2"},
+		{"shop", "echo postgres://a:shared@db | hexrd put DATABASE_URL --agent dev/shop 2>said; ! grep warning said", "version 2"},
 		{"shop", "echo postgres://a:new@db | hexrd put DATABASE_URL", named},
 		{"shop", "write ''; hexrd run --as dev/shop/writer" + load + "; hexrd run --as dev/shop/reader" + load, "^postgres://a:own@db\npostgres://a:new@db\n$"},
 	})
