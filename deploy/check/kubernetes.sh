@@ -35,6 +35,7 @@ kubectl create namespace acme
 kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
 kubectl apply --server-side --warnings-as-errors --dry-run=server --recursive -f ../kubernetes
 ./values.sh
+./platforms.sh
 # A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'

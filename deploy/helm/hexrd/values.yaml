@@ -26,6 +26,7 @@ nodes: 3
 init: true
 
 # What opens a node's keys when it starts: awskms:ARN, gcpkms:NAME or azurekeyvault:URL. Empty: a key file on a volume of its own.
+# Whoever has both of a node's volumes can then read every secret.
 unseal: ""
 
 # Annotations of the service accounts, by which your cloud gives them rights. Give each a role of its own:
@@ -49,9 +50,11 @@ extraEnv: {node: [], operator: [], backup: [], auditor: [], witness: [], keysync
 # --reuse-values keeps it, so set it to false in the next upgrade.
 forceUpgrade: false
 
-# Size and class of each node's volume. An empty class is the cluster's default.
-# Every read adds an audit row: at 100 reads a second, 10Gi is too small after about ten days. See "Disk size" in deploy/README.md.
-storage: {size: 10Gi, class: ""}
+# Each node has a data volume of `size`, and a key volume of `keySize`. GKE's Hyperdisk needs at least 4Gi for each.
+# An empty class is the cluster's default, which a new EKS cluster lacks. `helm upgrade` cannot change these three values:
+# see "Grow the volumes" and "Start over with other volumes" in deploy/README.md.
+# Every read adds an audit row: at 100 reads a second, 10Gi is too small after about ten days. See "Disk size" in docs/plan.md.
+storage: {size: 10Gi, keySize: 1Gi, class: ""}
 
 # Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://CONTAINER/?storage_account=ACCOUNT, or file:/backups/ for a volume
 # of storage.size that is deleted with the namespace. Each backup is a full copy of the store.
@@ -86,6 +89,10 @@ serviceResources:
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+
+# Leaves the pods' user, group and fsGroup to a platform that assigns them, as OpenShift does. Otherwise all three are 65532.
+# Choose when you install, because only the user who wrote a node's files can read them.
+platformUser: false
 
 metrics:
   port: 0 # such as 9443: nodes serve /metrics there over plain HTTP, to anyone who can reach them

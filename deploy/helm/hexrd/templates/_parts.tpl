@@ -81,9 +81,11 @@ priorityClassName: {{ quote . }}
 {{- end }}
 securityContext:
   runAsNonRoot: true
+  {{- if not .Values.platformUser }}
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch # only an empty volume is opened to the group
   seccompProfile: {type: RuntimeDefault}
 {{- end }}

@@ -2,13 +2,13 @@
        The schema can't refuse the others, since a release that has one must still upgrade. */ -}}
 {{- define "hexrd.knownValues" -}}
 whole: [global, image, imagePullSecrets, identity, trustDomain, apiServerIssuers, nodes, init, unseal, forceUpgrade, archive, archiveReaders,
-  witness, spread, nodeSelector, tolerations, priorityClassName, spireClass, roles, provisioners, example]
+  witness, spread, nodeSelector, tolerations, priorityClassName, platformUser, spireClass, roles, provisioners, example]
 nested:
   serviceAccountAnnotations: [node, operator, backup, auditor]
   podLabels: [node, operator, backup, auditor, witness, keysync, provisioner]
   podAnnotations: [node, operator, backup, auditor, witness, keysync, provisioner, agent]
   extraEnv: [node, operator, backup, auditor, witness, keysync, provisioner, agent]
-  storage: [size, class]
+  storage: [size, keySize, class]
   backup: [to, every, keep, separate]
   resources: [requests, limits, claims]
   serviceResources: [requests, limits, claims]

@@ -80,7 +80,7 @@ spec:
   - metadata: {name: data}
     spec: {{- include "hexrd.claim" (list . .Values.storage.size) | nindent 6 }}
   - metadata: {name: key} # also with a KMS: Kubernetes lets no claim change, so a release could never move to one
-    spec: {{- include "hexrd.claim" (list . "1Gi") | nindent 6 }}
+    spec: {{- include "hexrd.claim" (list . (.Values.storage.keySize | default "1Gi")) | nindent 6 }}
 ---
 # A drain takes one node at a time.
 apiVersion: policy/v1
