@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -33,18 +34,19 @@ func NewPorts() *Ports {
 //
 // It connects to find that out. A trial listener could keep the port busy after its Close: a child process that starts
 // at that moment holds a copy of the socket until it has loaded its program.
+// A silent port is free too: WSL's mirrored networking may never refuse a connection to a closed port.
 func (p *Ports) Free(ctx context.Context) (string, error) {
 	dialer := net.Dialer{Timeout: time.Second}
 	for range portsMany {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(portsFrom+int(p.next.Add(1)%portsMany)))
 		conn, err := dialer.DialContext(ctx, "tcp", addr)
 		switch {
-		case errors.Is(err, syscall.ECONNREFUSED):
-			return addr, nil
 		case err == nil:
 			_ = conn.Close()
 		case ctx.Err() != nil:
 			return "", fmt.Errorf("find a free port: %w", err)
+		case errors.Is(err, syscall.ECONNREFUSED), os.IsTimeout(err):
+			return addr, nil
 		}
 	}
 	return "", errors.New("find a free port: all ports on 127.0.0.1 are in use or unreachable")
