@@ -5,10 +5,13 @@ MAKEFLAGS += --no-print-directory
 GO ?= go
 TOOLCHAIN := $(shell GO='$(GO)' $(if $(GOTOOLCHAIN),GOTOOLCHAIN=$(GOTOOLCHAIN)) deploy/toolchain.sh || echo none)
 ifeq ($(TOOLCHAIN),none)
-$(error this Go is too new)
+$(error deploy/toolchain.sh failed: see its message above)
 else ifneq ($(TOOLCHAIN),)
 export GOTOOLCHAIN := $(TOOLCHAIN)
 endif
+# Whatever gets deployed is built with Go's latest security fixes. If go.mod named this version, every build would download it.
+RELEASE_TOOLCHAIN := go$(shell cat deploy/go-version)
+release image wheels vuln: export GOTOOLCHAIN := $(RELEASE_TOOLCHAIN)
 # Go compiles every dependency again for each set of flags. So every go command, also in scripts and tests, inherits
 # those of a release. Only the race detector needs cgo.
 export CGO_ENABLED := 0
@@ -27,8 +30,6 @@ EXTRAS := openai,anthropic,otel,settings,pytest
 TIME ?= 30m
 SECRETS ?= 20000
 SEED ?= $(shell date +%s)
-# A node refuses puts below 5 GiB of free disk (docs/operations.md#disks), and the tests write some more.
-ROOM_GIB := 6
 HARNESS := $(CURDIR)/test/harness
 # Stops a step that prints nothing for LIMIT seconds, and kills what it leaves behind. Each test that ends prints a mark.
 LIMIT ?= 1200
@@ -128,10 +129,10 @@ demo: ## Build, and show the main job on a three-node cluster
 
 .PHONY: test
 test: ## Run every package's tests, the Python tests and the tour
-	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
 	@echo "Building hexrd and installing the Python packages, which takes some minutes the first time"
-	@$(MAKE) -s -j2 compile $(VENV)/sdk
-	@$(SUITES) --jobs 3 test-clusters test-python test-units test-tour
+	@TMPDIR=$$($(HARNESS)/tmpdir.sh) && export TMPDIR && \
+		$(MAKE) -s -j2 compile $(VENV)/sdk && \
+		$(SUITES) --jobs 3 test-clusters test-python test-units test-tour
 
 # Compile first, so that no compiler slows down the tests' clusters. Tests run bin/test/hexrd, which has the fault points.
 .PHONY: compile
@@ -215,12 +216,14 @@ wheels: ## Build the Python wheels, each with the program hexrd, for Linux and m
 	done; done
 
 # It needs root, as buildah does for an image without a container engine.
-.PHONY: image
-image: ## Build the container image hexrd (needs buildah and ca-certificates, from Debian)
+# The checks use image-for-tests, which is built with the installed Go and so reuses its compiled packages.
+.PHONY: image image-for-tests
+image: ## Build the container image hexrd (needs Debian or Ubuntu, root, buildah and ca-certificates)
+image image-for-tests:
 	GO=$(GO) deploy/image/build.sh $(TOOLS)/image
 
 .PHONY: deploy-check
-deploy-check: image $(KUBERNETES)/installed ## Check what is in deploy/ (needs promtool and systemd-analyze, from Debian)
+deploy-check: image-for-tests $(KUBERNETES)/installed ## Check what is in deploy/ (needs promtool and systemd-analyze, from Debian)
 	deploy/check/units.sh
 	cd deploy/prometheus && promtool check rules alerts.yaml && promtool test rules alerts_test.yaml
 	BIN=$(KUBERNETES)/bin deploy/check/kubernetes.sh
@@ -362,7 +365,7 @@ jepsen-mutants: ## Put deliberate bugs into copies of the tree: the suite must f
 	GO=$(GO) jepsen/mutants.sh
 
 .PHONY: reference
-reference: ## Generate docs/commands.md and docs/reasons.md
+reference: ## Generate docs/commands.md, docs/reasons.md and docs/settings.md
 	$(GO) test -vet=off -count=1 ./cmd/hexrd -run TestReferenceIsCurrent -update
 
 .PHONY: proto

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds what a release of this commit has, into bin/release. Every build of a commit gives the same bytes: nothing in them
 # says when, where or by whom they were made. TARGETS="linux/amd64" builds for some systems alone.
+# Run it through `make release`, which chooses the Go version.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 git diff --quiet HEAD || { echo "commit first: a release is what a commit holds"; exit 1; }

@@ -2,7 +2,7 @@
 # Prints the GOTOOLCHAIN to build with if the installed Go is too new, and otherwise nothing. go.mod can only set a minimum.
 # Pebble's cockroachdb/swiss uses the runtime's internals, so its build tags exclude each Go that it was not tested with.
 too_new=28
-tested=$(sed -n 's/^toolchain //p' "$(dirname "$0")/../go.mod")
+tested=go$(cat "$(dirname "$0")/go-version")
 
 minor=$(${GO:-go} env GOVERSION | sed -n 's/^[a-z ]*go1\.\([0-9]*\).*/\1/p')
 [ "${minor:-0}" -ge $too_new ] || exit 0

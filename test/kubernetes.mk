@@ -6,7 +6,7 @@ REQUIRE_CONTAINERS = why=$$(deploy/check/kubelet.sh $(TOOLS)/kubelet check 2>&1)
 .PHONY: test-kubernetes
 test-kubernetes: ## Run the chart on real pods, without SPIRE and with it (IDENTITY=spire, STEPS, DNS_CACHE=30)
 	@$(REQUIRE_CONTAINERS)
-	$(MAKE) image $(TOOLS)/crew/built $(SPIRE)/installed $(TOOLS)/prometheus/installed
+	$(MAKE) image-for-tests $(TOOLS)/crew/built $(SPIRE)/installed $(TOOLS)/prometheus/installed
 	deploy/check/pods.sh $(TOOLS) $(SPIRE) '$(IDENTITY)' $(STEPS)
 
 $(TOOLS)/prometheus/installed:

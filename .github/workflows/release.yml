@@ -19,8 +19,7 @@ jobs:
         run: echo "${GITHUB_REF_NAME#v}" | diff - cmd/hexrd/VERSION
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
-          check-latest: true
+          go-version-file: deploy/go-version
           cache: false # a release uses nothing that another run left
       - uses: actions/setup-python@v6
         with:

@@ -33,7 +33,7 @@ jobs:
           fetch-depth: 0 # some suites build the released commits
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod # so that vuln reports an outdated toolchain line
+          go-version-file: deploy/go-version
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"

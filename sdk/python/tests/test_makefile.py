@@ -22,6 +22,14 @@ case $GOTOOLCHAIN in go*) VERSION=$GOTOOLCHAIN; esac
 case $* in "env GOVERSION" | build*) echo "$VERSION";; "env GOTOOLCHAIN") echo "$GOTOOLCHAIN"; esac
 """
 
+# A shell for make that runs only the commands that choose a Go. Instead of building, it prints the choice.
+SHELL = """#!/bin/sh
+case $2 in
+*toolchain.sh* | *go-version) exec sh "$@";;
+*build* | *wheel* | *release.sh) echo "$GOTOOLCHAIN"
+esac
+"""
+
 SUITE = """
 import pathlib, subprocess, time
 from hexr.testing import find_hexrd
@@ -71,6 +79,27 @@ def test_a_go_that_is_too_new_is_replaced_or_refused(tmp_path: Path) -> None:
     assert refused.returncode and not refused.stdout
     (advised,) = re.findall(r"GOTOOLCHAIN=([\w.]+)", refused.stderr)
     assert build(too_new, advised).stdout == build(too_new, "auto").stdout == f"{advised}\n"
+
+
+def test_only_builds_for_deployment_download_the_go_of_releases(tmp_path: Path) -> None:
+    (shell := tmp_path / "shell").write_text(SHELL)
+    shell.chmod(0o700)
+
+    def toolchains(*arguments: str) -> set[str]:
+        env = {"PATH": os.environ["PATH"], "GOTOOLCHAIN": "local"}
+        command = ["make", "-s", f"SHELL={shell}", "GO=true", *arguments]
+        return set(subprocess.check_output(command, cwd=REPOSITORY, env=env, text=True).split())
+
+    version = (REPOSITORY / "deploy/go-version").read_text().strip()
+    assert toolchains("release") == toolchains("wheels") == toolchains("image") == {f"go{version}"}
+    assert toolchains("compile") == toolchains("deploy-check") == toolchains("image", "GOTOOLCHAIN=local") == {"local"}
+    assert "\ntoolchain go1.26.8\n" in (REPOSITORY / "go.mod").read_text(), "Go 1.26.8 would have to download another"
+
+
+def test_a_machine_without_buildah_is_told_where_to_get_the_image(tmp_path: Path) -> None:
+    command = ["/bin/bash", "deploy/image/build.sh", str(tmp_path)]
+    refused = subprocess.run(command, cwd=REPOSITORY, env={"PATH": str(tmp_path)}, capture_output=True, text=True)
+    assert refused.returncode and "push a release's image" in refused.stderr
 
 
 @pytest.mark.long
