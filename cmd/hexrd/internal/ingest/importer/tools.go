@@ -27,7 +27,8 @@ const (
 	googleAdvice    = "from Google Secret Manager: use `gcloud secrets versions access latest --secret NAME" + toPut
 	manifestAdvice  = "a Kubernetes manifest: use --from kubernetes"
 	terraformAdvice = "Terraform's state: use `terraform output -json" + toImport
-	consulAdvice    = "a Consul export, whose values are in base64: if they are all text, use `jq 'map({key, value: (.value | @base64d)})' FILE" + toImport
+	consulAdvice    = "a Consul export, whose values are in base64: if they are all text, use " +
+		"`jq 'map(select(.key[-1:] != \"/\") | {key, value: (.value | @base64d)})' FILE" + toImport
 	bitwardenAdvice = "from Bitwarden's password manager: use `bw get password ITEM" + toPut
 )
 

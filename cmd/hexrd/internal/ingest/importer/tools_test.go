@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"bytes"
+	"os/exec"
 	"strings"
 	"testing"
 )
@@ -54,5 +56,21 @@ func TestToolOutputs(t *testing.T) {
 		if got != want && !refused || strings.Contains(got, "hunter2") {
 			t.Errorf("%s:\ngot  %s\nwant %s", text, got, want)
 		}
+	}
+}
+
+func TestConsulAdviceDecodesAnExportWithFolders(t *testing.T) {
+	if _, err := exec.LookPath("jq"); err != nil {
+		t.Skip("it needs jq")
+	}
+	jq := exec.CommandContext(t.Context(), "jq", strings.Split(consulAdvice, "'")[1])
+	jq.Stdin = strings.NewReader(`[{"key": "app/", "flags": 0, "value": ""}, {"key": "app/db", "flags": 0, "value": "b25l"}]`)
+	decoded, err := jq.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	entries, err := ReadJSON(bytes.NewReader(decoded))
+	if got := describe(entries, err, true); got != `app/db="one" ` {
+		t.Errorf("got %s", got)
 	}
 }
