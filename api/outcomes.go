@@ -98,7 +98,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
 		"only a provisioner can store a cloud role or a canary, approve a request, or set a broker binding. In a dev cluster, run " + asProvisioner),
 	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner can change this secret, because it is provisioned or its path is hidden (see `hexrd describe`). " +
-		"In a dev cluster, replace it with `hexrd run --import`, or run " + asProvisioner),
+		"In a dev cluster, replace a role's own with `hexrd put PATH --scope ROLE`. Replace any other with `hexrd run --import`, or run " + asProvisioner),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: a hidden secret must be one line of ASCII, 8 bytes to 8 KiB, without surrounding spaces, " +
 		"and not a `hexrd run` placeholder. Check for a stray space, curly quotes or a line break, " +
 		"or use `hexrd put --broker none` to let agents read it directly"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
@@ -66,8 +67,16 @@ func warnOfRoles(cmd *cobra.Command, path string, roles []string) {
 // the value by its version.
 func adviseUnsharing(cmd *cobra.Command, put *hexrv1.PutResponse, old *hexrv1.SecretInfo) {
 	undo := fmt.Sprintf("hexrd destroy %s --version %d", put.GetPath(), put.GetVersion())
-	if old != nil {
-		undo = fmt.Sprintf("hexrd rollback %s --version %d && %s", put.GetPath(), old.GetVersion(), undo)
+	rollback := fmt.Sprintf("hexrd rollback %s --version %d", put.GetPath(), old.GetVersion())
+	then := ""
+	switch {
+	case old == nil:
+	case put.GetBinding() == nil, proto.Equal(put.GetBinding(), old.GetBinding()): // otherwise the cluster may refuse a rollback
+		undo = rollback + " && " + undo
+	case old.GetBinding() == nil:
+		then = ", and put the earlier shared value again with --broker none"
+	default:
+		then = ". Then put any value with the earlier binding, and run `" + rollback + "`"
 	}
-	cmd.PrintErrf("hexrd: the roles now share this value. If you meant it for one role, undo the put with `%s`\n", undo)
+	cmd.PrintErrf("hexrd: the roles now share this value. If you meant it for one role, undo the put with `%s`%s\n", undo, then)
 }

@@ -26,6 +26,13 @@ func TestPutForgetsTheRole(t *testing.T) {
 			"--scope researcher` with your other flags.*destroyed"},
 		{"crew", as + "echo a | as writer put OWN --scope writer; echo b | as writer put OWN || echo b | as writer put OWN --scope writer",
 			"name the role as the scope.*another path.*version 2"},
+		{"crew", follow + "echo mine | as researcher put KEY --scope researcher 2>&1 | sed 's/(see [^)]*)//; s/PATH/KEY/; s/ROLE/researcher/' >said; " +
+			"echo mine | follow DENIED; as researcher get KEY; as writer get KEY", "\nmineshared$"},
+		{"crew", "echo own | hexrd put DB --scope researcher; echo shared | hexrd put DB", "version 1"},
+		{"crew", follow + "echo sk-1234567890 | hexrd put DB --broker openai 2>said; follow undo; cat said; " +
+			"echo shared | hexrd put DB --broker none; as writer get DB", "version 2 destroyed.*again with --broker none.*\nshared$"},
+		{"crew", follow + "echo sk-1234567890 | hexrd put LLM --broker openai; echo sk-0987654321 | hexrd put LLM --broker groq 2>said; follow undo; " +
+			"echo sk-any-value | hexrd put LLM --broker openai; $(grep undo said | cut -d'`' -f4)", "version 3 destroyed.*version 2 restored"},
 	})
 	t.Run("before the prompt", func(t *testing.T) {
 		paste(t, home, "cd crew; hexrd put KEY", "\r", "`hexrd put KEY --scope researcher`.*Value .hidden")
