@@ -12,6 +12,7 @@ install -d -o 1001 "$root/home/ops"
 sshd.sh "$root"
 printf '%s\n' 'account required pam_permit.so' 'session required pam_systemd.so' >"$root/etc/pam.d/systemd-user"
 install -D -m 644 tls.pem "$root/etc/ssl/certs/ca-certificates.crt"
+printf '[Manager]\nDefaultEnvironment=%s\n' "$MACHINE_ENV" >"$root/etc/systemd/system.conf"
 systemd-id128 new >"$root/etc/machine-id" # so this is no first boot, which would enable every unit of the host
 
 ip netns add "$name"

@@ -14,7 +14,7 @@ HostKey /etc/ssh/host_key
 AuthorizedKeysFile /etc/ssh/authorized_keys
 AuthenticationMethods publickey
 KexAlgorithms curve25519-sha256
-SetEnv PATH=/usr/local/bin:$VENV/bin:/opt/usr/bin:/usr/sbin:/usr/bin
+SetEnv PATH=/usr/local/bin:$VENV/bin:/opt/usr/bin:/usr/sbin:/usr/bin $MACHINE_ENV
 Subsystem sftp internal-sftp
 END
 cat >etc/systemd/system/sshd.service <<END
@@ -27,4 +27,4 @@ ln -s ../sshd.service etc/systemd/system/multi-user.target.wants
 
 echo 'Path plugin_dir /opt/usr/libexec/sudo/' >etc/sudo.conf
 printf '%s required pam_permit.so\n' auth account session >etc/pam.d/sudo
-printf '%s\n' 'Defaults use_pty, secure_path=/usr/sbin:/usr/bin' 'ops ALL=(ALL) NOPASSWD: ALL' >etc/sudoers
+printf '%s\n' 'Defaults use_pty, secure_path=/usr/sbin:/usr/bin, env_keep+="AWS_*"' 'ops ALL=(ALL) NOPASSWD: ALL' >etc/sudoers
