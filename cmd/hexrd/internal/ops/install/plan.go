@@ -109,6 +109,7 @@ func (p *plan) node() error {
 		return err
 	}
 	p.launch("start", "hexrd.service") // a running node reloads its files, so a renewal never costs a quorum
+	p.warnOfKeyFile()
 	p.checkNodeCertificate()
 	return nil
 }
@@ -171,8 +172,9 @@ func (p *plan) exists(name string) bool {
 }
 
 type nodeConfig struct {
-	Cert string
-	Join []string
+	Cert   string
+	Join   []string
+	Unseal nameList
 }
 
 // parseNodeConfig leaves out what it can't read: the node reports such errors.

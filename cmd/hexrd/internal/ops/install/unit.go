@@ -43,9 +43,18 @@ func (s settings) last(name string) string {
 // unitOf returns a service's settings as they will be after the plan's steps so far, including an administrator's drop-ins.
 // systemctl can't tell, since the unit may not exist yet.
 func (p *plan) unitOf(name string) settings {
-	template, instance := path.Join(unitDir, "hexrd@.service"), path.Join(unitDir, "hexrd@"+name+".service")
+	text := p.unitText("hexrd@.service", "hexrd@"+name+".service")
+	return settings{}.read(strings.NewReplacer("%%", "%", "%i", name).Replace(text))
+}
+
+// unitText returns the first unit file, or a later one that is installed, followed by the drop-ins of them all.
+func (p *plan) unitText(names ...string) (text string) {
 	dropIns := map[string]string{}
-	for _, dir := range []string{template + ".d", instance + ".d"} {
+	for i, name := range names {
+		unit, dir := path.Join(unitDir, name), path.Join(unitDir, name+".d")
+		if i == 0 || p.exists(unit) {
+			text = p.textOf(unit)
+		}
 		installed, _ := filepath.Glob(p.at(dir) + "/*.conf") // fails only for a malformed pattern
 		for _, file := range installed {
 			dropIns[path.Base(file)] = path.Join(dir, path.Base(file))
@@ -56,14 +65,10 @@ func (p *plan) unitOf(name string) settings {
 			}
 		}
 	}
-	text := p.textOf(template)
-	if p.exists(instance) {
-		text = p.textOf(instance)
-	}
 	for _, file := range slices.Sorted(maps.Keys(dropIns)) {
 		text += "\n" + p.textOf(dropIns[file])
 	}
-	return settings{}.read(strings.NewReplacer("%%", "%", "%i", name).Replace(text))
+	return text
 }
 
 // textOf returns what a file will contain after the plan's steps so far.

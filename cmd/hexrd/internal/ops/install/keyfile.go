@@ -1,0 +1,46 @@
+package install
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const defaultKeyFile = nodeDir + "/wrapper.key"
+
+// warnOfKeyFile says what a key file does not protect. A renewal only delivers certificates, so it does not repeat that.
+func (p *plan) warnOfKeyFile() {
+	if !p.Renewal && p.hasKeyFile() {
+		p.say("warning: this node has a key file, so a stolen disk with that file and the data reveals every secret: " +
+			`switch to a KMS key or a TPM, and delete the file (see "Unsealing" in docs/operations.md)`)
+	}
+}
+
+// hasKeyFile reports whether the node has a key file, or will create one.
+func (p *plan) hasKeyFile() bool {
+	if p.exists(defaultKeyFile) { // a node keeps its unsealers when its settings change
+		return true
+	}
+	names := p.configuredUnsealers()
+	return len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "file:") })
+}
+
+func (p *plan) configuredUnsealers() []string {
+	if list, _ := p.variable(settings{}.read(p.unitText("hexrd.service")), "HEXRD_UNSEAL"); list != "" {
+		return strings.Split(list, ",")
+	}
+	return parseNodeConfig([]byte(p.textOf(path.Join(nodeDir, configFile)))).Unseal
+}
+
+// nameList is a YAML sequence, or one comma-separated value.
+type nameList []string
+
+func (l *nameList) UnmarshalYAML(node *yaml.Node) error {
+	if node.Kind == yaml.ScalarNode {
+		*l = strings.Split(node.Value, ",")
+		return nil
+	}
+	return node.Decode((*[]string)(l))
+}
