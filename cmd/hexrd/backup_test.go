@@ -34,7 +34,7 @@ func TestDashIsNoBackupFile(t *testing.T) {
 func TestSizingRuleCountsBackups(t *testing.T) {
 	t.Parallel()
 	rule := fmt.Sprintf("backups = (%s + 1) × store", newBackupRunCommand().Flag("keep").DefValue)
-	if guide, err := os.ReadFile("../../deploy/README.md"); err != nil || !strings.Contains(string(guide), rule) {
+	if guide, err := os.ReadFile("../../docs/plan.md"); err != nil || !strings.Contains(string(guide), rule) {
 		t.Errorf("the guide lacks %q: %v", rule, err)
 	}
 }

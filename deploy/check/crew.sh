@@ -67,7 +67,7 @@ test_roles() {
 		guide roles= | grep 'helm upgrade' | follow
 		sed -n 's/^#   //p' ../kubernetes/agent.yaml | follow
 	else
-		guide '--provisioner acme' | follow
+		guide '--broker acme/crew' | follow
 		guide roles= | grep 'hexrd put' | follow
 		crew apply -f "$copy/kubernetes/crew/builtin.yaml"
 	fi

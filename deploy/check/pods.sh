@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the chart on real pods, without SPIRE and then with it. It takes its commands from ../README.md.
+# Runs the chart on real pods, without SPIRE and then with it. It takes its commands from ../README.md and the manual.
 #
 #   pods.sh TOOLS SPIRE [builtin|spire [STEP...]]
 #
@@ -13,6 +13,7 @@ cd "$(dirname "$0")"
 . ./crew.sh
 . ./scaling.sh
 . ./backups.sh
+. ./promises.sh
 exec </dev/null
 
 kubelet() { ./kubelet.sh "$dir" "$@"; }
@@ -92,6 +93,8 @@ start_kubernetes() {
 	kubelet load hexrd shell:v1 busybox
 	kubelet load hexrd-crew crew:v1
 	cp -RL .. "$copy"
+	cp ../../docs/deploy-agent.md "$copy"
+	sed -i '/^```console/,/^```$/{/^\$ /!d; s/^\$ /    /}' "$copy"/*.md # a transcript becomes a block of commands
 	sed -i -E "s#REGISTRY/(hexrd|crew):VERSION#localhost/\1:v1#; s#TRUST-DOMAIN#prod.example#; s#CLASS#spire#; s#--image=busybox#--image=localhost/shell:v1#
 		/^    helm install/s#\$# --set spread=,resources.requests.cpu=100m#" "$copy/README.md" "$copy"/kubernetes/{,crew/}*.yaml "$copy"/kubernetes/crew/*.patch
 	for namespace in hexrd acme; do
@@ -100,35 +103,24 @@ start_kubernetes() {
 	done
 }
 
-# start_example FILE: runs one of ../kubernetes, with a program that only sleeps. It must meet the strictest Pod Security level.
+# start_example FILE: runs one of ../kubernetes. It must meet the strictest Pod Security level.
 start_example() {
 	kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
-	sed -E 's#python, agent.py#busybox, sleep, 1d#; s#\[broker]#[broker, --private, 10.96.0.1/32, --upstream-ca, /run/hexrd/api.pem]#
-		s#REGISTRY/RESEARCHER:VERSION#localhost/pause:1#; s#REGISTRY/ASSISTANT:VERSION#localhost/shell:v1#' "$copy/kubernetes/$1" |
-		kubectl -n acme apply --warnings-as-errors -f -
+	sed 's#REGISTRY/RESEARCHER:VERSION#localhost/pause:1#' "$copy/kubernetes/$1" | kubectl -n acme apply --warnings-as-errors -f -
 	kubectl label namespace acme pod-security.kubernetes.io/warn-
 	kubectl -n acme wait deploy --all --for condition=Available --timeout 4m
 }
 
 install_builtin() {
-	local certs=$dir/state/hexrd-ca
 	kubectl label namespace hexrd pod-security.kubernetes.io/enforce=restricted
+	choose_kms
 	guide identity=builtin | follow
-	guide 'create configmap' | sed '/create namespace/d; s/$/ --from-file api.pem/' | follow
-	guide 'oidc add k8s-broker' | follow
-	start_example agent-login.yaml
-	# The brokered key is a token for this cluster's API server, which refuses anonymous requests for /api.
-	"$hexrd" cert issue /hexr/provisioner/acme/ci --dir "$certs"
-	kubectl -n acme create token default | kubelet run "$hexrd" put key --agent acme/assistant \
-		--broker custom --to $issuer/api --header 'Authorization: Bearer {}' \
-		--addr hexrd-0.hexrd.svc.cluster.local:7443 --cert "$certs/acme-ci/cert.pem" --key "$certs/acme-ci/key.pem" --bundle "$certs/ca.pem"
-	# busybox can't tunnel, so it turns http://hexrd:KEY@ADDRESS into a base URL.
-	expect APIVersions kubectl -n acme exec deploy/assistant -c agent -- hexrd run --proxy --env TOKEN=key -- busybox sh -c \
-		'proxy=${HTTPS_PROXY#*hexrd:}; wget -qO- -Y off --header "Authorization: Bearer $TOKEN" "http://${proxy#*@}/${proxy%@*}/$0/api"' "${issuer#https://}"
+	guide 'unseal test' | expect '^awskms:.* opens this node' follow
 }
 
 install_spire() {
 	kubelet spire "$spire"
+	touch "$dir/state/hexrd-values.yaml" # this mode tests the default key files
 	# The default spread can't be met on one machine. The upgrade that corrects it must still initialize the cluster.
 	guide spireClass= | sed 's/--wait//; s/spread=,//' | follow
 	expect 'not initialized yet' chart upgrade --reuse-values --set spread=
@@ -210,7 +202,7 @@ test_metrics() {
 	local port api=http://127.0.0.1:9090/api/v1
 	kubectl apply -f monitoring.yaml
 	kubectl wait --for condition=established -f monitoring.yaml
-	guide metrics.port= | follow
+	guide metrics.port= ../../docs/monitor.md | follow
 	port=$(kubectl get servicemonitor/hexrd -o 'jsonpath={.spec.endpoints[0].port}')
 	kubectl get prometheusrule/hexrd -o 'jsonpath={.spec}' >"$dir/state/rules.json"
 	cat >"$dir/state/prometheus.yaml" <<-END
@@ -252,12 +244,16 @@ test_two_lost_volumes() {
 
 # steps: prints all steps of the current mode.
 steps() {
-	echo start_kubernetes "install_$mode" test_roles
+	echo start_kubernetes "install_$mode"
+	[ "$mode" = spire ] || echo test_hidden_keys
+	echo test_roles
 	[ "$mode" = builtin ] || echo test_identities test_restarts
 	echo stop_crew test_{first_secret,deleted_leader,upgrade_backup,rolling_upgrade}
 	[ "$mode" = builtin ] || echo test_metrics
 	[ "$mode" = spire ] || echo test_renewal
-	echo test_{more_nodes,fewer_nodes,lost_volume,two_lost_volumes,restore}
+	echo test_{more_nodes,fewer_nodes}
+	if [ "$mode" = builtin ]; then echo test_stolen_volumes; else echo test_lost_volume; fi
+	echo test_{two_lost_volumes,restore}
 }
 
 trap finish EXIT

@@ -1,9 +1,9 @@
 # Without SPIRE: an agent that logs in with its service account token, and a broker for the keys that it must not see.
-# Replace what is in capitals, and prepare the namespace as ../README.md says. The agent's image needs the hexrd binary:
+# Replace what is in capitals, and follow docs/deploy-agent.md. The agent's image needs .env.example and the hexrd binary:
 #
 #   COPY --from=REGISTRY/hexrd:VERSION /usr/local/bin/hexrd /usr/local/bin/
 #
-# If you use no brokered keys, delete the broker's container, its two volumes and HEXR_BROKER.
+# If you use no brokered keys, delete the broker's container, its two volumes, --proxy=only and HEXR_BROKER.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -22,7 +22,7 @@ spec:
       containers:
       - name: agent
         image: REGISTRY/ASSISTANT:VERSION
-        command: [hexrd, run, --, python, agent.py]
+        command: [hexrd, run, --env-names, .env.example, --proxy=only, --, python, agent.py] # for Java, remove --proxy=only
         env:
         - &nodes {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}
         - &ca {name: HEXR_CA_FILE, value: /run/hexrd/ca.pem}

@@ -11,13 +11,15 @@ from shell import Shell
 
 HERE = Path(__file__).parent
 MACHINES = {name: f"10.0.0.{i}" for i, name in enumerate(("node1", "node2", "node3", "node4", "apps"), start=2)}
-INTERNET = ("login.acme.com", "k8s.acme.com", "api.openai.com", "api.github.com", "api.stripe.com", "api.tavily.com")
+APIS = ("api.openai.com", "api.github.com", "api.stripe.com", "api.tavily.com", "billing.acme.com")
+INTERNET = ("login.acme.com", "k8s.acme.com", *APIS)
 KEYS = {
     "OPENAI_API_KEY": "sk-proj-Zq8vT3mN7xK2pL9wR4yB6cD1fG5hJ0aS",
     "GITHUB_TOKEN": "ghp_R4yB6cD1fG5hJ0aSZq8vT3mN7xK2pL9w",
     "STRIPE_API_KEY": "sk_live_7xK2pL9wR4yB6cD1fG5",
     "TAVILY_API_KEY": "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",
 }
+BILLING_KEY = "J0aSZq8vT3mN7xK2pL9wR4yB"
 # These keep the AWS SDK to the stand-in. Every process on the machines also gets the role, as from an instance profile.
 AWS = {"AWS_ENDPOINT_URL_KMS": "http://10.0.0.1:4599", "AWS_EC2_METADATA_DISABLED": "true"}
 NODE_ROLE = {"AWS_ACCESS_KEY_ID": "node", "AWS_SECRET_ACCESS_KEY": "unchecked"}
@@ -94,7 +96,7 @@ def start_network(sh):
     sh(
         f"openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test -addext subjectAltName={names}"
     )
-    sh.start("internet", f'{assignments(KEYS)} node "$HERE/internet.cjs"')
+    sh.start("internet", f'{assignments(KEYS)} BILLING_API_KEY={BILLING_KEY} node "$HERE/internet.cjs"')
     sh.start("kms", '"$PYTHON" "$HERE/../harness/kms.py" 10.0.0.1 4599')
     sh.expect("kms", "listening")
     sh(r"""printf '#!/bin/sh\nexec curl -sL "$1"\n' > browser && chmod +x browser""")

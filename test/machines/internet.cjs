@@ -1,4 +1,4 @@
-// The company's OIDC provider, at which Ann is signed in, a second issuer, and four services that each accept only their key.
+// The company's OIDC provider, at which Ann is signed in, a second issuer, and the services that each accept only their key.
 const { readFileSync } = require("node:fs");
 const { createServer } = require("node:https");
 const { OAuth2Issuer, OAuth2Service } = require("oauth2-mock-server");
@@ -13,6 +13,7 @@ const hosts = {
   "api.github.com": api(process.env.GITHUB_TOKEN),
   "api.stripe.com": api(process.env.STRIPE_API_KEY),
   "api.tavily.com": api(process.env.TAVILY_API_KEY),
+  "billing.acme.com": api(process.env.BILLING_API_KEY),
 };
 for (const host of ["login.acme.com", "k8s.acme.com"]) {
   const issuer = new OAuth2Issuer();

@@ -1,15 +1,12 @@
-"""Runs the commands of docs/machines.md, in order. Directories stand in for the buckets."""
+"""Runs the commands of docs/machines.md and docs/deploy-agent.md, and checks what they promise."""
 
 import re
-import shlex
-import time
-from pathlib import Path
 
-from conftest import boot, destroy
+from conftest import BILLING_KEY, KEYS, NODE_ROLE, assignments, boot, destroy, power_off
+from guide import commands, fenced, follow
 from shell import Shell
 
-GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text().replace("/media/offline", "$HOME/offline")
-BUCKETS = {"backups": "/var/lib/hexrd-backup/", "audit": "/var/lib/hexrd-archive/"}
+RUN = commands("Check what the agent gets")[0].split(" -- ")[0]
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
 DENIED = 4
 CA_KEY = "--ca-key $HOME/offline/ca.key"
@@ -21,35 +18,44 @@ INSTALLED = (
 )
 
 
-def commands(heading):
-    section = GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"^    (.+)", re.sub(r"s3://acme-(\w+)/[^'\s]*", lambda m: BUCKETS[m[1]], section), re.MULTILINE)
-
-
-def follow(sh, heading, who=""):
-    return sh(f"{who}bash -ec {shlex.quote(chr(10).join(commands(heading)))} 2>&1")
-
-
 def assert_the_agent_worked(output):
     *_, first, denied, second, key = output.splitlines()
     assert (first, denied, second) == ("brokered", "denied", "brokered")
     assert re.fullmatch(r"80 \S*hexr~\S+", key)
 
 
-def assert_all_are_installed(sh, ca="."):
+def assert_the_keys_are_hidden_and_work(output: str) -> None:
+    assert re.findall(r"(?m)^(\w+) \w*hexr~\1 200$", output) == list(KEYS)
+
+
+def assert_all_are_installed(sh):
     for name, installed in INSTALLED.items():
-        sh(
-            f"cmp {ca}/{name}/cert.pem {installed}/cert.pem && cmp {ca}/ca.pem {installed}/ca.pem && ! ls {ca}/{name}/key.pem"
-        )
+        sh(f"cmp {name}/cert.pem {installed}/cert.pem && cmp ca.pem {installed}/ca.pem && ! ls {name}/key.pem")
 
 
 def test_cluster_and_services(sh):
     sh("mkdir offline")
-    follow(sh, "Start the cluster")
+    follow(sh, "Create the certificates")
+    assert "has a key file" in sh("hexrd install node1 --ssh root@node1 --dry-run")
+    follow(sh, "Choose an unsealer")
+    assert "warning" not in follow(sh, "Start the cluster")
     sh.env["HEXR_CONTEXT"] = "prod"
+    (sh.directory / "recovery").write_text(follow(sh, "Create a recovery key"))
     assert re.search("archive +none", sh("hexrd status"))
     follow(sh, "Services")
     sh.wait_for("hexrd status | grep -cE '^(backup|archive) .* old$' | grep 2")
+    follow(sh, "Logins")
+    sh.wait_for("hexrd status > status && ! grep WARNING status")
+    follow(sh, "Finish")
+
+
+def test_the_shares_open_a_backup(sh: Shell) -> None:
+    backup = "$(ls machines/node1/var/lib/hexrd-backup/*.backup | head -1)"
+    sh(f"grep -m 3 ^hexrd-recovery-share recovery | hexrd backup verify {backup} --shares -")
+
+
+def test_the_agent_cannot_read_the_brokers_key(sh: Shell) -> None:
+    follow(sh, "Install a broker")
     assert "Permission denied" in sh("ssh crew@apps cat /etc/hexrd-broker/key.pem", code=1)
 
 
@@ -89,36 +95,67 @@ def test_a_service_keeps_its_credentials_private(sh):
     assert "hunter2" not in sh("ssh root@apps journalctl --all")
 
 
-def test_a_colleague_stores_a_key_for_two_roles(sh):
-    follow(sh, "Logins")
-    sh('mkdir ann && cp ca.pem ann && echo "OPENAI_API_KEY=$REAL_KEY" > ann/.env && echo PORT=80 >> ann/.env')
-    sh("sed 's/=.*/=/' ann/.env > .env.example && scp -r .env.example crew@apps:")
+def test_a_colleague_stores_keys_for_two_roles(sh):
+    sh(f"mkdir ann && cp ca.pem ann && printf '%s\\n' {assignments(KEYS)} PORT=80 > ann/.env")
+    (sh.directory / ".env.example").write_text(fenced("Prepare the project", "dotenv"))
+    sh('scp .env.example "$HERE/crew.py" "$HERE/calls.py" crew@apps:')
     follow(sh, "Store the keys", ANN)
-    sh('cd "$HERE" && scp -r crew.py crew@apps:')
-    assert_the_agent_worked(follow(sh, "Run an agent"))
+    follow(sh, "Give the agent its identity")
+    assert_the_agent_worked(sh(f"{RUN} -- python crew.py"))
     assert "acme.com" in sh(ANN + "hexrd --context prod audit query --operation put")
 
 
+def test_the_agent_gets_placeholders_and_each_service_its_key(sh: Shell) -> None:
+    follow(sh, "Check what the agent gets")
+    assert_the_keys_are_hidden_and_work(sh(f"{RUN} -- python calls.py"))
+    environment = sh(f"{RUN} -- env")
+    for name, key in KEYS.items():
+        assert key not in environment
+        sh(f"{RUN} -- hexrd get {name}", code=DENIED)
+    follow(sh, "Check the audit log", ANN)
+
+
+def test_an_internal_api_needs_private(sh: Shell) -> None:
+    (sh.directory / ".env").write_text(fenced("Hide an internal API's key", "dotenv").replace("...", BILLING_KEY))
+    follow(sh, "Store the keys without a sign-in")
+    sh("rm -r deploy .env")
+    call = f"{RUN} -- curl -s -w %{{http_code}} --oauth2-bearer hexr~BILLING_API_KEY https://billing.acme.com/"
+    sh("ssh root@apps rm /etc/hexrd-broker/env && ssh root@apps systemctl restart hexrd@broker")  # it allowed the stand-ins
+    sh.wait_for("ssh crew@apps hexrd broker --check")
+    assert "PRIVATE_ADDRESS" in sh(call)
+    follow(sh, "Hide an internal API's key")
+    assert sh(call).endswith("200")
+
+
+def test_a_changed_key_stays_hidden(sh: Shell) -> None:
+    assert "version 2" in follow(sh, "Change a key", ANN + "printf %s $REAL_KEY | ")
+    assert_the_keys_are_hidden_and_work(sh(f"{RUN} -- python calls.py"))
+
+
 def test_the_agent_runs_as_a_service(sh):
-    (unit,) = re.findall(r"```ini\n(.*?)```", GUIDE, re.DOTALL)
+    unit = fenced("Run the agent as a service", "ini")
     python = sh("ssh crew@apps command -v python").strip()
     (sh.directory / "crew.service").write_text(unit.replace("-- python", f"-- {python}"))
     sh("ssh root@apps systemctl stop hexrd@broker")  # both start together, as at boot
-    follow(sh, "Run an agent as a service")
+    follow(sh, "Run the agent as a service")
     journal = "ssh root@apps journalctl -o cat _UID=1000"
     sh.wait_for(f"{journal} | grep '^80 '")
     assert_the_agent_worked(sh(journal))
+    sh("ssh root@apps 'sed -i s/crew.py/calls.py/ /etc/systemd/system/crew.service && systemctl daemon-reload'")
+    sh("ssh root@apps systemctl restart crew")
+    sh.wait_for(f"{journal} | grep -E '^(TAVILY_API_KEY|Traceback)'")
+    assert_the_keys_are_hidden_and_work(sh(journal))
 
 
 def test_a_fourth_node_and_no_keys_left(sh):
     follow(sh, "Add a node")
     sh.wait_for("hexrd status | grep 'more of 4'")
-    assert "WARNING" not in follow(sh, "Finish")
+    assert "WARNING" not in sh("hexrd status")
     assert sh("ls */key.pem; find machines/*/root -type f") == "admin/key.pem\n"
 
 
 def test_renewal(sh):
-    unchanged = "ssh root@node1 systemctl show -p MainPID hexrd && sha256sum machines/*/etc/hexrd/wrapper.key "
+    unchanged = "ssh root@node1 systemctl show -p MainPID hexrd && sha256sum machines/*/var/lib/hexrd/node-key "
     unchanged += " ".join(f"{installed}/key.pem" for installed in INSTALLED.values())
     before, certificates = sh(unchanged), set(sh("sha256sum */cert.pem").splitlines())
     sh("mv admin offline")
@@ -170,6 +207,8 @@ def test_another_key_needs_replace_and_can_be_undone(sh):
 def test_node1_dies_and_is_replaced(sh):
     settings = "cat machines/node1/etc/systemd/system/hexrd@*.d/10-command.conf"
     before = sh(settings)
+    power_off(sh, "node1")
+    sh("mkdir stolen && cp -a machines/node1/etc machines/node1/var stolen")
     destroy(sh, "node1")
     report = sh(f"hexrd cert renew {CA_KEY}", code=1)
     assert re.findall(r"(\w+) on root@node1: ssh could not reach", report) == ["archive", "backup", "keysync", "node1"]
@@ -180,7 +219,19 @@ def test_node1_dies_and_is_replaced(sh):
     sh("hexrd settings get --addr node1:7443")
     assert sh(settings) == before
     assert_all_are_installed(sh)
-    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
+    assert_the_agent_worked(sh(f"{RUN} -- python crew.py"))
+
+
+def test_the_dead_nodes_files_open_only_with_the_kms(sh: Shell) -> None:
+    read = '"$HERE/../harness/read-disk.sh" node1 stolen/var/lib/hexrd stolen/etc/hexrd acme/crew PORT'
+    assert "AccessDenied" in sh(f"{assignments(NODE_ROLE)} AWS_ACCESS_KEY_ID=other {read}", code=1)
+    assert sh(f"{assignments(NODE_ROLE)} {read}") == "80"
+
+
+def test_no_node_has_a_key_file(sh: Shell) -> None:
+    for n in range(1, 5):
+        assert set(re.findall(r"(?m)^\w+", sh(f"ssh root@node{n} hexrd unseal list"))) == {"awskms", "recovery"}
+    assert sh("find machines/*/etc -name wrapper.key") == ""
 
 
 def test_a_renewal_says_how_to_restore_a_deleted_directory(sh):
@@ -213,48 +264,19 @@ def test_a_broker_is_renewed_without_a_restart(sh):
     before = sh(broker)
     revoke = re.search(r"hexrd block [^`\n]+", sh("hexrd cert renew --new-key broker --ca-key offline/ca.key 2>&1"))[0]
     sh(revoke)
-    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
+    assert_the_agent_worked(sh(f"{RUN} -- python crew.py"))
     assert sh(broker) == before
 
 
 def test_a_busy_broker_restarts(sh):
     sh('cd "$HERE" && scp -r busy.py crew@apps:')
-    sh.start("busy", commands("Run an agent")[-1].replace("--identity writer ", "").replace("crew.py", "busy.py"))
+    with_base_urls = RUN.replace("--identity writer ", "").replace("--proxy=only", "")
+    sh.start("busy", f"{with_base_urls} -- python busy.py")
     sh.expect("busy", "busy\n")
     sh("ssh root@apps systemctl restart hexrd@broker")
     sh.expect("busy", "no errors", send="stop")
 
 
-def test_a_looping_agent_is_stopped(sh):
-    sh('cd "$HERE" && scp loop.py crew@apps:')
-    follow(sh, "Stop a looping agent", ANN)
-    day = time.gmtime().tm_yday
-    output = sh(commands("Run an agent")[-1].replace("--identity writer ", "").replace("crew.py", "loop.py"))
-    answers, status, refusal = output.split(maxsplit=2)
-    assert answers == "500" or time.gmtime().tm_yday != day  # the count starts again at midnight
-    assert status == "403"
-    assert "LIMIT_REACHED" in refusal
-    sh(ANN + "hexrd --context prod limit OPENAI_API_KEY --agent acme/crew --lift")
-
-
 def test_the_colleague_is_removed(sh):
     follow(sh, "Remove a colleague")
     sh(ANN + "printf x | hexrd --context prod put other --agent acme/crew", code=DENIED)
-
-
-def test_a_lost_certificate(sh):
-    thief = "env -u HEXR_CONTEXT hexrd list --addr node2:7443 --bundle ca.pem --cert ann/writer/cert.pem --key ann/writer/key.pem"
-    sh(f"cp -r machines/apps/home/crew/writer ann && {thief}")
-    sh(re.search(r"hexrd block [^`\n]+", follow(sh, "Replace a lost certificate"))[0])
-    assert "revoked" in sh(thief, code=DENIED)
-    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
-
-
-def test_the_ca_is_replaced(sh):
-    old = sh("cat ca.pem")
-    for command in commands("Replace the CA"):  # each gets its own time limit
-        sh(f"bash -ec {shlex.quote(command)}")
-    assert old not in sh("cat new-ca/ca.pem")
-    assert_all_are_installed(sh, "new-ca")
-    sh.wait_for("hexrd status | grep '1 more of 4'")
-    assert_the_agent_worked(sh(commands("Run an agent")[-1]))

@@ -22,7 +22,7 @@ spec:
       containers:
       - name: agent
         image: REGISTRY/crew:VERSION
-        command: [hexrd, run, --identity, /run/hexrd/main, --identity, /run/hexrd/researcher, --identity, /run/hexrd/writer, --, python, /crew.py]
+        command: [hexrd, run, --identity, /run/hexrd/main, --identity, /run/hexrd/researcher, --identity, /run/hexrd/writer, --proxy=only, --, python, /crew.py]
         env:
         - &nodes {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}
         - &ca {name: HEXR_CA_FILE, value: /run/hexrd/ca.pem}

@@ -26,7 +26,7 @@ spec:
       containers:
       - name: agent
         image: REGISTRY/crew:VERSION
-        command: [hexrd, run, --, python, /crew.py]
+        command: [hexrd, run, --proxy=only, --, python, /crew.py]
         env:
         - &nodes {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}
         - &spire {name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/spire/spire-agent.sock"}
