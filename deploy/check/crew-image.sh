@@ -7,7 +7,7 @@ umask 022
 root=$1/root
 buildah() { env -i PATH="$PATH" HOME="$root" buildah --storage-driver vfs "$@"; }
 
-programs=(/usr/bin/python3 /bin/{sh,ls,uname} /lib/*-linux-gnu/lib{gcc_s.so.1,rt.so.1,pthread.so.0,dl.so.2})
+programs=(/usr/bin/python3 /bin/{sh,ls,printenv,uname} /lib/*-linux-gnu/lib{gcc_s.so.1,rt.so.1,pthread.so.0,dl.so.2})
 mapfile -t libraries < <(ldd "${programs[@]}" /usr/lib/python3.11/lib-dynload/*.so | grep -oP '\s\K/lib\S+' | sort -u)
 mkdir -p "$root"/{tmp,usr/lib/python3}
 cp -RL --parents "${programs[@]}" /usr/lib/python3.11 /etc/ssl/certs/ca-certificates.crt "$root"

@@ -1,10 +1,13 @@
-#!/bin/bash
+#!/usr/bin/env -S unshare --mount bash
+# shellcheck shell=bash
 # Usage: read-disk.sh NODE-ID DATA-DIR KEY-DIR AGENT PATH
 # Prints an agent's secret from a copy of a dead node's files, using a new CA. The caller's AWS variables decide whether the KMS helps.
 set -eu
 node=$1 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -r "$work"' EXIT
 unset HEXR_CONTEXT
+# As on a machine elsewhere, the other members' names do not resolve.
+for file in /etc/hosts /etc/resolv.conf; do mount --bind /dev/null $file; done
 {
 	hexrd cert init prod.example --nodes "$node=127.0.0.1:17443" --operator reader --dir "$work"
 	hexrd cert issue "$4" --name agent --dir "$work"
