@@ -78,7 +78,8 @@ const replaceCASteps = `Finish each step on all nodes, services and clients befo
   2. Copy the new cert.pem and key.pem.
   3. Run ` + "`hexrd cert renew --drop-old-ca`" + ` in the new directory, and copy ca.pem again.
 For hosts of "hexrd install --ssh", step 1 is to copy the new ca.pem into each old NAME directory and
-install that again. Step 2 is "hexrd cert renew" in the new directory. Renewals do their own copying.`
+install that again. Step 2 is "hexrd cert renew" in the new directory. Renewals do their own copying.
+If the old CA has already expired, skip step 1, and copy ca.pem with the other files in step 2.`
 
 func newCertInitCommand(f *certFlags) *cobra.Command {
 	var first firstCertificates

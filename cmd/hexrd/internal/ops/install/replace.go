@@ -1,6 +1,7 @@
 package install
 
 import (
+	"crypto/x509"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -19,8 +20,11 @@ import (
 // replacedDir is closed to all but root, so that a service can neither read its earlier credentials nor redirect their copy.
 const replacedDir = "/etc/hexrd.replaced"
 
+// installAnyway names its command, because `hexrd cert renew` shows these refusals too.
+const installAnyway = "To install it anyway, run `hexrd install DIR [--ssh HOST] --replace`"
+
 // checkSuccessor fails unless an identity and its bundle follow the installed ones, as after a renewal or one step of a change of CA.
-// Each bundle must verify the other's certificate, because the peers may have either.
+// Each bundle must verify the other's certificate, because the peers may have either. An expired bundle has no peers left, and is exempt.
 func checkSuccessor(installed string, svid *x509svid.SVID, bundle *x509bundle.Bundle) error {
 	read := func(name string) []byte {
 		data, _ := textfile.ReadRegular(filepath.Join(installed, name))
@@ -34,15 +38,20 @@ func checkSuccessor(installed string, svid *x509svid.SVID, bundle *x509bundle.Bu
 	lastValid := slices.MinFunc([]time.Time{time.Now(), old.Certificates[0].NotAfter}, time.Time.Compare)
 	_, _, forward := x509svid.Verify(svid.Certificates, oldBundle)
 	_, _, backward := x509svid.Verify(old.Certificates, bundle, x509svid.WithTime(lastValid))
+	peersRefuse := forward != nil && !allExpired(oldBundle)
 	switch issued, oldIssued := issuetime.Of(svid.Certificates[0]), issuetime.Of(old.Certificates[0]); {
-	case forward != nil || backward != nil:
+	case peersRefuse || backward != nil:
 		return fmt.Errorf("this certificate comes from another CA than the one in %s, so the cluster may refuse it. "+
-			"To change the CA, follow the steps in `hexrd cert init --help`. To install it anyway, add --replace", installed)
+			"To change the CA, follow the steps in `hexrd cert init --help`. %s", installed, installAnyway)
 	case issued.Before(oldIssued):
-		return fmt.Errorf("this certificate (%s) is older than the one in %s (%s), and may be revoked. To install it anyway, add --replace",
-			issued.Format(issuetime.Layout), installed, oldIssued.Format(issuetime.Layout))
+		return fmt.Errorf("this certificate (%s) is older than the one in %s (%s), and may be revoked. %s",
+			issued.Format(issuetime.Layout), installed, oldIssued.Format(issuetime.Layout), installAnyway)
 	}
 	return nil
+}
+
+func allExpired(bundle *x509bundle.Bundle) bool {
+	return !slices.ContainsFunc(bundle.X509Authorities(), func(ca *x509.Certificate) bool { return time.Now().Before(ca.NotAfter) })
 }
 
 // keepReplaced copies the installed files that will change, together with the identity, so that installing the copy undoes the change.
