@@ -39,6 +39,7 @@ func TestBackupOpens(t *testing.T) {
 	}
 	for why, args := range map[string][]string{
 		"belong to a different recovery key": {good, "--shares", replaced},
+		"current when the backup was taken":  {good, "--shares", replaced},
 		"--shares of recovery:":              {good, "--unseal", u.Config("n1").Unseal[0]},
 		"there is no backup absent":          {filepath.Join(dir, "absent"), "--shares", shares},
 		"this directory has no backup":       {dir, "--shares", shares},

@@ -126,6 +126,9 @@ func (o Opener) Open(ctx context.Context, h *nodepb.BackupHeader) (*seal.Keyring
 	} else {
 		key, err = openWithAny(ctx, sealed, o.Unsealers)
 	}
+	if errors.Is(err, errOtherShares) {
+		err = fmt.Errorf("%w: use those that were current when the backup was taken", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; this backup can be decrypted with %s", err, describe(sealed.Keys))
 	}

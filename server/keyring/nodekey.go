@@ -227,6 +227,9 @@ func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []s
 		return err
 	}
 	key, by, err := openWithShares(ctx, file, shares)
+	if errors.Is(err, errOtherShares) {
+		return fmt.Errorf("%w: use this cluster's shares from the latest `hexrd recovery create`, or after a restore, those from the time of the backup", err)
+	}
 	if err == nil && !key.Replaces() { // else the files still need the key before it, and a key remembers only one
 		key, err = key.Replacement()
 	}
@@ -240,6 +243,8 @@ func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []s
 	return f.save(key.WithWrapped(keys))
 }
 
+var errOtherShares = errors.New("the shares belong to a different recovery key")
+
 // openWithShares also returns how the recovery key has wrapped the key.
 func openWithShares(ctx context.Context, file seal.SealedNodeKey, shares []seal.Share) (*seal.NodeKey, seal.WrappedKey, error) {
 	public, opened, err := seal.JoinShares(shares)
@@ -248,7 +253,7 @@ func openWithShares(ctx context.Context, file seal.SealedNodeKey, shares []seal.
 	}
 	i := slices.IndexFunc(file.Keys, func(k seal.WrappedKey) bool { return k.Wrapper == unseal.Recovery(public) })
 	if i < 0 {
-		return nil, seal.WrappedKey{}, errors.New("the shares belong to a different recovery key: use this cluster's shares from the latest `hexrd recovery create`, or after a restore, those from the time of the backup")
+		return nil, seal.WrappedKey{}, errOtherShares
 	}
 	key, err := file.Unwrap(ctx, opened, file.Keys[i])
 	if err != nil {
