@@ -155,7 +155,7 @@ tests:
           - exp_labels: {severity: ticket, job: hexrd, instance: b}
             exp_annotations:
               summary: b needs 2.125GiB more free space to receive a snapshot.
-              description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in deploy/README.md.
+              description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in docs/plan.md.
   - name: 100 reads a second take 1.65 MB in five minutes
     interval: 5m
     input_series:
@@ -172,7 +172,7 @@ tests:
           - exp_labels: {severity: ticket, job: hexrd, instance: 15 days left}
             exp_annotations:
               summary: The disk of 15 days left will be full within two weeks.
-              description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in deploy/README.md.
+              description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in docs/plan.md.
   - name: a disk is slow if it always is, or if it keeps stalling
     interval: 1m
     input_series:

@@ -1,5 +1,5 @@
-# Alerts for a cluster whose nodes are scraped as the job "hexrd", each at /metrics on its port
-# (README.md says how). What to do: docs/operations.md and docs/disaster-recovery.md.
+# Alerts for a cluster whose nodes are scraped as the job "hexrd".
+# docs/monitor.md says how to scrape them, and has the first step for each alert.
 groups:
   - name: hexrd
     rules:
@@ -118,7 +118,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within two weeks.
-          description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in deploy/README.md.
+          description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in docs/plan.md.
 
       - alert: HexrdNoRoomForSnapshot
         expr: max by (job) (hexrd_store_bytes) + 128 * 2^20 - on (job) group_right hexrd_disk_free_bytes > 0 # with two log segments
@@ -126,7 +126,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} needs {{ $value | humanize1024 }}B more free space to receive a snapshot."
-          description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in deploy/README.md.
+          description: If the node falls far behind, it cannot catch up. Grow its disk. See "Disk size" in docs/plan.md.
 
       - alert: HexrdDiskFills
         expr: hexrd_disk_state >= 1
