@@ -27,4 +27,4 @@ ln -s ../sshd.service etc/systemd/system/multi-user.target.wants
 
 echo 'Path plugin_dir /opt/usr/libexec/sudo/' >etc/sudo.conf
 printf '%s required pam_permit.so\n' auth account session >etc/pam.d/sudo
-printf '%s\n' 'Defaults use_pty, secure_path=/usr/sbin:/usr/bin, env_keep+="AWS_*"' 'ops ALL=(ALL) NOPASSWD: ALL' >etc/sudoers
+printf '%s\n' 'Defaults use_pty, secure_path=/usr/sbin:/usr/bin, env_keep+="AWS_*"' 'root,ops ALL=(ALL) NOPASSWD: ALL' >etc/sudoers
