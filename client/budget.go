@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// longestRest bounds the random pause between short attempts at overloaded nodes. The long attempt notices their recovery.
+	// longestRest bounds the random pause after a short attempt fails at crowded nodes. The long attempt notices their recovery.
 	longestRest = 30 * time.Second
 	// maxRedialPause is the average pause between the attempts of a client whose addresses all fail.
 	maxRedialPause = 1300 * time.Millisecond
@@ -44,25 +44,33 @@ func newBudget(p *pacer, longLimit time.Duration) *budget {
 	return &budget{pacer: p, longLimit: longLimit, long: make(chan struct{}, 1), short: make(chan struct{}, 1), last: map[string]failedDial{}}
 }
 
-// take waits for a turn, which the caller must end. The turn's context expires when its time is over.
-func (b *budget) take(ctx context.Context) (turn context.Context, end func(), _ error) {
+// take waits for a turn at addr, which the caller must end. The turn's context expires when its time is over.
+func (b *budget) take(ctx context.Context, addr string) (turn context.Context, end func(), _ error) {
 	slot, err := b.awaitSlot(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	limit, rests := b.longLimit, false
+	limit := b.longLimit
 	if slot == b.short {
-		limit, rests = b.pacer.dialWait(), b.pacer.overloaded()
+		limit = b.shortLimit(addr)
 	}
 	turn, cancel := context.WithTimeout(ctx, limit)
 	return turn, func() {
 		cancel()
-		if rests && b.pacer.overloaded() {
+		if slot == b.short && b.lastError(addr) != nil && b.pacer.slowNodes() >= crowdedNodes {
 			time.AfterFunc(rand.N(longestRest), func() { <-slot })
 		} else {
 			<-slot
 		}
 	}, nil
+}
+
+// shortLimit gives a slow node more time at its second attempt, since the long one may be stuck at a lost machine.
+func (b *budget) shortLimit(addr string) time.Duration {
+	if errors.Is(b.lastError(addr), errNoHandshake) {
+		return patientWait
+	}
+	return b.pacer.dialWait()
 }
 
 // awaitSlot prefers the long one.
@@ -93,11 +101,18 @@ func (b *budget) paused(addr string) error {
 	return nil
 }
 
-func (b *budget) failed(addr string, err error) {
+func (b *budget) lastError(addr string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.last[addr].err
+}
+
+// failed starts a pause. The time that the attempt took counts towards it.
+func (b *budget) failed(addr string, took time.Duration, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.last[addr] = failedDial{err, time.Now()}
-	b.redialAt = time.Now().Add(backoffAfter(b.failures, maxRedialPause))
+	b.redialAt = time.Now().Add(max(firstPause, backoffAfter(b.failures, maxRedialPause)-took))
 	b.failures++
 }
 

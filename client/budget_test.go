@@ -77,6 +77,16 @@ func TestTwoHungNodesOfFive(t *testing.T) {
 	})
 }
 
+func TestSlowNodeBesideALostMachine(t *testing.T) {
+	t.Parallel()
+	n := &network{hosts: []host{gone, {delay: 2 * time.Second}}}
+	n.run(t, "a,b", func(t *testing.T, bot *client.Client) {
+		if err := get(t.Context(), bot); err != nil {
+			t.Errorf("after %v: %v", n.now(), err)
+		}
+	})
+}
+
 func TestCallsReturnToALateConnection(t *testing.T) {
 	t.Parallel()
 	const late = 5 * time.Second

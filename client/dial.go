@@ -57,13 +57,14 @@ func (c *Client) newHost(addr, protocol string, b *budget) *host {
 
 // dial makes one attempt. It looks the name up before it takes a turn, so that a silent name server does not use up the budget.
 func (h *host) dial(ctx context.Context) (net.Conn, error) {
+	began := time.Now()
 	h.stuck.CompareAndSwap(nil, &errLookingUp)
 	records, err := h.client.lookUp(ctx, h.addr)
 	if err != nil {
-		return nil, h.fail(ctx, err)
+		return nil, h.fail(ctx, began, err)
 	}
 	h.stuck.Store(&errNoTurn)
-	turn, endTurn, err := h.budget.take(ctx)
+	turn, endTurn, err := h.budget.take(ctx, h.addr)
 	if err != nil {
 		return nil, h.explain(err)
 	}
@@ -73,7 +74,7 @@ func (h *host) dial(ctx context.Context) (net.Conn, error) {
 	}
 	conn, err := h.dialRecords(turn, records)
 	if err != nil {
-		return nil, h.fail(ctx, err)
+		return nil, h.fail(ctx, began, err)
 	}
 	h.stuck.Store(nil)
 	h.budget.connected()
@@ -81,14 +82,14 @@ func (h *host) dial(ctx context.Context) (net.Conn, error) {
 }
 
 // fail explains an attempt's error, and records it. An abandoned attempt says nothing about the address.
-func (h *host) fail(ctx context.Context, err error) error {
+func (h *host) fail(ctx context.Context, began time.Time, err error) error {
 	if ctx.Err() != nil {
 		defer h.stuck.Store(nil)
 		return h.whyLate()
 	}
 	why := h.explain(err)
 	h.stuck.Store(&err)
-	h.budget.failed(h.addr, why)
+	h.budget.failed(h.addr, time.Since(began), why)
 	return why
 }
 
@@ -130,7 +131,7 @@ func (h *host) race(ctx context.Context, records []string, lead time.Duration, e
 	defer cancel()
 	var (
 		dials   sync.WaitGroup
-		shaking sync.Mutex // a busy client notices late that several records have accepted
+		shaking = make(chan struct{}, 1) // one at a time, even if a busy client notices late that several records have accepted
 		winner  atomic.Pointer[net.Conn]
 		failed  = make(chan struct{}, len(records))
 		errs    = make([]error, len(records))
@@ -142,8 +143,8 @@ func (h *host) race(ctx context.Context, records []string, lead time.Duration, e
 			if err == nil {
 				if !eager {
 					overtake.Stop()
-					shaking.Lock()
-					defer shaking.Unlock()
+					shaking <- struct{}{}
+					defer func() { <-shaking }()
 				}
 				conn, err = h.handshake(ctx, conn, record)
 			}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -12,16 +13,17 @@ const (
 	overloadLasts = time.Minute
 	// patientWait replaces dialTimeout and probeAfter while handshakes are slow. It is a little below the default time of a try.
 	patientWait = 4500 * time.Millisecond
+	// crowdedNodes is more slow nodes than a cluster of five tolerates, so the client stops looking for a quick one.
+	crowdedNodes = 3
 )
 
 // pacer makes a client patient while handshakes are slow. Otherwise a fleet's second attempts keep the nodes too busy to finish any.
 // One slow node may just hang, so overload takes two. Refused connections and lost packets cost a node nothing, and don't count.
 type pacer struct {
-	mu      sync.Mutex
-	used    bool      // a handshake has ended, or is slow
-	record  string    // ip:port of the last slow handshake
-	slowAt  time.Time // when that became slow
-	several bool      // more than one record has been slow
+	mu     sync.Mutex
+	used   bool      // a handshake has ended, or is slow
+	slow   []string  // ip:port of the nodes whose handshakes were slow, up to crowdedNodes
+	slowAt time.Time // when the last one became slow
 }
 
 // measure runs a handshake with a record, and returns its error.
@@ -43,34 +45,32 @@ func (p *pacer) measure(record string, handshake func() error) error {
 func (p *pacer) noteSlow(record string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isSlowLocked() {
-		p.several = false
-	} else if record != p.record {
-		p.several = true
+	if time.Since(p.slowAt) >= overloadLasts {
+		p.slow = nil
 	}
-	p.used, p.record, p.slowAt = true, record, time.Now()
+	if len(p.slow) < crowdedNodes && !slices.Contains(p.slow, record) {
+		p.slow = append(p.slow, record)
+	}
+	p.used, p.slowAt = true, time.Now()
 }
 
-// isSlow reports whether a recent handshake was slow.
-func (p *pacer) isSlow() bool {
+func (p *pacer) slowNodes() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.isSlowLocked()
+	if time.Since(p.slowAt) >= overloadLasts {
+		return 0
+	}
+	return len(p.slow)
 }
 
-func (p *pacer) isSlowLocked() bool { return time.Since(p.slowAt) < overloadLasts }
+func (p *pacer) isSlow() bool     { return p.slowNodes() > 0 }
+func (p *pacer) overloaded() bool { return p.slowNodes() > 1 }
 
 // isNew reports whether the client knows nothing about any node yet.
 func (p *pacer) isNew() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.used
-}
-
-func (p *pacer) overloaded() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.several && p.isSlowLocked()
 }
 
 // dialWait is how long a call waits for a connection before it tries another address.

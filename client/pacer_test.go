@@ -71,7 +71,7 @@ func TestNodeStatusIsNotPaced(t *testing.T) {
 	defer node.Close()
 	c := &Client{
 		ctx: t.Context(), cfg: Config{}.withDefaults(), tls: node.Client().Transport.(*http.Transport).TLSClientConfig,
-		pacer: pacer{several: true, slowAt: time.Now()},
+		pacer: pacer{slow: []string{"a", "b"}, slowAt: time.Now()},
 	}
 	c.budget = newBudget(&c.pacer, attemptLimit)
 	c.budget.long <- struct{}{}

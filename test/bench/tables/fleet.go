@@ -184,7 +184,7 @@ func (f *fleet) settle(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the fleet has not recovered after %s", fleetWait)
+	return fmt.Errorf("no recovery after %s, so either the clients cannot recover, or %w", fleetWait, errOverloaded)
 }
 
 func (f *fleet) killFullest(ctx context.Context) error {
