@@ -153,7 +153,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.see(`tbody/tr[1][th="DATABASE_URL"]`, "Yes, secret but readable")
 	b.see(`tbody/tr[2][th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
 	b.seeRow("LOG_LEVEL", "Yes, plain setting")
-	b.see(`tr[th="SEARCH_KEY"]//code`, "hexrd put SEARCH_KEY --broker custom")
+	b.see(`tr[th="SEARCH_KEY"]`, "Not an HTTP key: too short")
 	b.see("summary", "You are /hexr/provisioner/dev/dev")
 	b.look("project")
 	b.click("a", "TAVILY_API_KEY")

@@ -284,6 +284,7 @@ func TestInABrowser(t *testing.T) {
 	b.see("h1", "Secrets")
 	b.typeInto(`.filter input[name=agent]`, "billing")
 	b.click("button", "Show")
+	b.until("the filter to apply", `location.search.includes("agent=billing")`) // the previous page may list the same secrets
 	b.see("a", "api-keys/stripe")
 	b.click("a", "acme/researcher")
 	b.see("a", "api-keys/openai")
