@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/frames"
 )
 
-// stuck is a node that never answers a get in a session, nor a list over gRPC.
+// stuck is a node that never answers a get in a session, nor a list over gRPC. It answers probes, so the client
+// keeps its connections.
 type stuck struct {
 	hexrv1.UnimplementedVaultServer
 	ctx   context.Context
@@ -36,7 +38,10 @@ func (s stuck) session(calls *frames.Conn) {
 		for _, id := range call.GetCancelled() {
 			under[id]()
 		}
-		if call.GetMethod() != "" {
+		switch call.GetMethod() {
+		case hexrv1.Vault_WhoAmI_FullMethodName:
+			_ = calls.Write(&hexrv1.Answer{Id: call.GetId()})
+		case hexrv1.Vault_Get_FullMethodName:
 			var ctx context.Context
 			ctx, under[call.GetId()] = context.WithCancel(s.ctx)
 			s.begun <- ctx
@@ -68,32 +73,33 @@ var stuckCalls = map[string]func(context.Context, *Client) error{
 func TestStuckNodes(t *testing.T) {
 	for name, call := range stuckCalls {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			const nodes = 3
-			begun := make(chan context.Context, 100)
-			var all []*node
-			for range nodes {
-				all = append(all, stuckNode(t, begun))
-			}
-			c := &Client{cfg: Config{Timeout: 3 * time.Second, AttemptTimeout: 300 * time.Millisecond}.withDefaults(), members: newMembers(all)}
-			begin := time.Now()
-			err := call(t.Context(), c)
-			if !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("the call ended with %v", err)
-			}
-			if took := time.Since(begin); took < 900*time.Millisecond {
-				t.Errorf("the call ended after %v: not every node was asked", took)
-			}
-			if n := len(begun); n < nodes {
-				t.Errorf("%d nodes were asked", n)
-			}
-			for len(begun) > 0 {
-				select {
-				case <-(<-begun).Done():
-				case <-time.After(time.Minute):
-					t.Fatal("a node was not told of a call's end")
+			synctest.Test(t, func(t *testing.T) {
+				const nodes = 3
+				begun := make(chan context.Context, 100)
+				var all []*node
+				for range nodes {
+					all = append(all, stuckNode(t, begun))
 				}
-			}
+				c := &Client{cfg: Config{Timeout: 3 * time.Second, AttemptTimeout: 300 * time.Millisecond}.withDefaults(), members: newMembers(all)}
+				begin := time.Now()
+				err := call(t.Context(), c)
+				if !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("the call ended with %v", err)
+				}
+				if took := time.Since(begin); took < 900*time.Millisecond {
+					t.Errorf("the call ended after %v: not every node was asked", took)
+				}
+				if n := len(begun); n < nodes {
+					t.Errorf("%d nodes were asked", n)
+				}
+				for len(begun) > 0 {
+					select {
+					case <-(<-begun).Done():
+					case <-time.After(time.Minute):
+						t.Fatal("a node was not told of a call's end")
+					}
+				}
+			})
 		})
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -38,27 +40,17 @@ func (s *scripted) client(t *testing.T) *Client {
 	return &Client{ctx: t.Context(), cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n})}
 }
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
-// serveNode starts a node in this process.
+// serveNode starts a node in memory, so that a test can use a fake clock.
 func serveNode(t *testing.T, vault hexrv1.VaultServer, session func(*frames.Conn)) *node {
 	t.Helper()
-	overGRPC := listen(t)
+	overGRPC, sessions := bufconn.Listen(1<<20), bufconn.Listen(1<<20)
 	server := grpc.NewServer()
 	hexrv1.RegisterVaultServer(server, vault)
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(overGRPC) }()
-	sessions := listen(t)
 	var serving sync.WaitGroup
 	serving.Go(func() { serveSessions(&serving, sessions, session) })
-	n, err := newNode(context.WithoutCancel(t.Context()), overGRPC.Addr().String(), dialPlain(overGRPC.Addr()), dialPlain(sessions.Addr()))
+	n, err := newNode(context.WithoutCancel(t.Context()), overGRPC.Addr().String(), overGRPC.DialContext, sessions.DialContext)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,12 +63,6 @@ func serveNode(t *testing.T, vault hexrv1.VaultServer, session func(*frames.Conn
 		}
 	})
 	return n
-}
-
-func dialPlain(to net.Addr) dialer {
-	return func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "tcp", to.String())
-	}
 }
 
 func serveSessions(serving *sync.WaitGroup, l net.Listener, session func(*frames.Conn)) {
@@ -127,105 +113,111 @@ func failure(id uint64, code, reason string) *hexrv1.Answer {
 // Calls share a session; each gets its own answer, in whatever order they come, and
 // a failure as what it is.
 func TestSessionAnswers(t *testing.T) {
-	const together = 5
-	s := &scripted{session: func(calls *frames.Conn) {
-		var came []*hexrv1.Call
-		for range together {
-			came = append(came, readCall(calls))
-		}
-		answer(t, calls, &hexrv1.Answer{Id: 1 << 60}) // to a call that nobody made
-		for i := len(came) - 1; i >= 0; i-- {
-			answer(t, calls, answerTo(t, came[i]))
-		}
-		answer(t, calls, failure(readCall(calls).GetId(), "PERMISSION_DENIED", "DENIED"))
-		readCall(calls)
-	}}
-	c := s.client(t)
-	var running sync.WaitGroup
-	for i := range together {
-		running.Go(func() {
-			path := fmt.Sprint("k", i)
-			got, err := c.Get(t.Context(), path)
-			if err != nil || got.Path != path || got.Text() != "in a session" {
-				t.Errorf("%s is answered %s, %v", path, got.Path, err)
+	synctest.Test(t, func(t *testing.T) {
+		const together = 5
+		s := &scripted{session: func(calls *frames.Conn) {
+			var came []*hexrv1.Call
+			for range together {
+				came = append(came, readCall(calls))
 			}
-		})
-	}
-	running.Wait()
-	var e *Error
-	if _, err := c.Get(t.Context(), "k"); !errors.As(err, &e) || !errors.Is(err, ErrDenied) || e.Reason != "DENIED" || e.RequestID != "ab" {
-		t.Errorf("a failure arrives as %v", err)
-	}
-	if n := s.sessions.Load(); n != 1 {
-		t.Errorf("%d sessions", n)
-	}
+			answer(t, calls, &hexrv1.Answer{Id: 1 << 60}) // to a call that nobody made
+			for i := len(came) - 1; i >= 0; i-- {
+				answer(t, calls, answerTo(t, came[i]))
+			}
+			answer(t, calls, failure(readCall(calls).GetId(), "PERMISSION_DENIED", "DENIED"))
+			readCall(calls)
+		}}
+		c := s.client(t)
+		var running sync.WaitGroup
+		for i := range together {
+			running.Go(func() {
+				path := fmt.Sprint("k", i)
+				got, err := c.Get(t.Context(), path)
+				if err != nil || got.Path != path || got.Text() != "in a session" {
+					t.Errorf("%s is answered %s, %v", path, got.Path, err)
+				}
+			})
+		}
+		running.Wait()
+		var e *Error
+		if _, err := c.Get(t.Context(), "k"); !errors.As(err, &e) || !errors.Is(err, ErrDenied) || e.Reason != "DENIED" || e.RequestID != "ab" {
+			t.Errorf("a failure arrives as %v", err)
+		}
+		if n := s.sessions.Load(); n != 1 {
+			t.Errorf("%d sessions", n)
+		}
+	})
 }
 
 // The calls of a session that breaks are tried again in the next one, unless the node said that
 // this would not help.
 func TestSessionBreaks(t *testing.T) {
-	s := &scripted{}
-	s.session = func(calls *frames.Conn) {
-		call := readCall(calls)
-		switch s.sessions.Load() {
-		case 1:
-			answer(t, calls, failure(0, "UNAVAILABLE", "STOPPING"))
-		case 2: // as a node that ends without a word
-		case 3:
-			answer(t, calls, answerTo(t, call))
-			answer(t, calls, failure(readCall(calls).GetId(), "UNAVAILABLE", "NO_LEADER"))
-			readCall(calls)
-			answer(t, calls, failure(0, "UNAUTHENTICATED", "NO_IDENTITY"))
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{}
+		s.session = func(calls *frames.Conn) {
+			call := readCall(calls)
+			switch s.sessions.Load() {
+			case 1:
+				answer(t, calls, failure(0, "UNAVAILABLE", "STOPPING"))
+			case 2: // as a node that ends without a word
+			case 3:
+				answer(t, calls, answerTo(t, call))
+				answer(t, calls, failure(readCall(calls).GetId(), "UNAVAILABLE", "NO_LEADER"))
+				readCall(calls)
+				answer(t, calls, failure(0, "UNAUTHENTICATED", "NO_IDENTITY"))
+			}
 		}
-	}
-	c := s.client(t)
-	got, err := c.Get(t.Context(), "k")
-	if err != nil || got.Text() != "in a session" || s.sessions.Load() != 3 {
-		t.Errorf("%s, %v, %d sessions", got.Text(), err, s.sessions.Load())
-	}
-	var e *Error
-	if _, err := c.Get(t.Context(), "k"); !errors.As(err, &e) || e.Reason != "NO_IDENTITY" || s.sessions.Load() != 3 {
-		t.Errorf("the last word is %v, %d sessions", err, s.sessions.Load())
-	}
+		c := s.client(t)
+		got, err := c.Get(t.Context(), "k")
+		if err != nil || got.Text() != "in a session" || s.sessions.Load() != 3 {
+			t.Errorf("%s, %v, %d sessions", got.Text(), err, s.sessions.Load())
+		}
+		var e *Error
+		if _, err := c.Get(t.Context(), "k"); !errors.As(err, &e) || e.Reason != "NO_IDENTITY" || s.sessions.Load() != 3 {
+			t.Errorf("the last word is %v, %d sessions", err, s.sessions.Load())
+		}
+	})
 }
 
 // Large requests go over gRPC, and so do all while a node leaves many unanswered: nobody waits for
 // it to read.
 func TestSessionIsBounded(t *testing.T) {
-	came := make(chan *hexrv1.Call, 100)
-	s := &scripted{session: func(calls *frames.Conn) {
-		for call := readCall(calls); call != nil; call = readCall(calls) {
-			came <- call
-		}
-	}}
-	c := s.client(t)
-	if r, err := c.Put(t.Context(), "k", make([]byte, maxSessionRequest), PutOptions{}); err != nil || r.GetScope() != "gRPC" {
-		t.Fatalf("a large put: %v %v", r.GetScope(), err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	const size = 10 << 10
-	for range maxPendingBytes / size {
-		running.Go(func() {
-			if _, err := c.Put(ctx, "k", make([]byte, size), PutOptions{}); !errors.Is(err, context.Canceled) {
-				t.Errorf("a put that nobody answers ends with %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		came := make(chan *hexrv1.Call, 100)
+		s := &scripted{session: func(calls *frames.Conn) {
+			for call := readCall(calls); call != nil; call = readCall(calls) {
+				came <- call
 			}
-		})
-		<-came
-	}
-	if r, err := c.Put(t.Context(), "k", make([]byte, size), PutOptions{}); err != nil || r.GetScope() != "gRPC" {
-		t.Fatalf("one put more: %v %v", r.GetScope(), err)
-	}
-	cancel()
-	running.Wait()
-	told := map[uint64]bool{}
-	for len(told) < maxPendingBytes/size {
-		for _, id := range (<-came).GetCancelled() {
-			told[id] = true
+		}}
+		c := s.client(t)
+		if r, err := c.Put(t.Context(), "k", make([]byte, maxSessionRequest), PutOptions{}); err != nil || r.GetScope() != "gRPC" {
+			t.Fatalf("a large put: %v %v", r.GetScope(), err)
 		}
-	}
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
+		const size = 10 << 10
+		for range maxPendingBytes / size {
+			running.Go(func() {
+				if _, err := c.Put(ctx, "k", make([]byte, size), PutOptions{}); !errors.Is(err, context.Canceled) {
+					t.Errorf("a put that nobody answers ends with %v", err)
+				}
+			})
+			<-came
+		}
+		if r, err := c.Put(t.Context(), "k", make([]byte, size), PutOptions{}); err != nil || r.GetScope() != "gRPC" {
+			t.Fatalf("one put more: %v %v", r.GetScope(), err)
+		}
+		cancel()
+		running.Wait()
+		told := map[uint64]bool{}
+		for len(told) < maxPendingBytes/size {
+			for _, id := range (<-came).GetCancelled() {
+				told[id] = true
+			}
+		}
+	})
 }
 
 // A node that does not know what became of a call is asked once more before another is.
