@@ -160,6 +160,7 @@ def test_a_lost_disk(admin: Reader) -> None:
 
 def test_a_lost_quorum(sh: Shell, admin: Reader) -> None:
     admin("for n in node2 node3; do ssh root@$n 'systemctl stop hexrd && rm -r /var/lib/hexrd'; done")
+    sh.wait_for("hexrd status 2>&1 | grep 'hexrd recover'")  # node1 may lead until its lease ends
     admin.follow("disaster-recovery.md", "Most nodes lost their disks")
     sh.wait_for("hexrd status")
     for node in ("node2", "node3"):
