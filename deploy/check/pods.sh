@@ -248,7 +248,9 @@ steps() {
 	[ "$mode" = spire ] || echo test_hidden_keys
 	echo test_roles
 	[ "$mode" = builtin ] || echo test_identities test_restarts
-	echo stop_crew test_{first_secret,deleted_leader,upgrade_backup,rolling_upgrade}
+	echo stop_crew
+	[ "$mode" = builtin ] || echo test_hidden_keys_with_spire
+	echo test_{first_secret,deleted_leader,upgrade_backup,rolling_upgrade}
 	[ "$mode" = builtin ] || echo test_metrics
 	[ "$mode" = spire ] || echo test_renewal
 	echo test_{more_nodes,fewer_nodes}

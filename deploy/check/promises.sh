@@ -15,6 +15,9 @@ choose_kms() {
 	} >"$dir/state/hexrd-values.yaml"
 }
 
+routes=$(echo api.{openai,github,stripe,tavily}.com:443=10.244.0.1:9443 | tr ' ' ,)
+broker_to_stand_in="s#\[broker]#[broker, --connect-to, '$routes', --private, 10.244.0.1/32, --upstream-ca, /run/hexrd/services.pem]#"
+
 # Writes a .env with four services' keys, and starts their stand-in.
 prepare_project() {
 	printf '%s\n' {OPENAI_API_KEY=sk-proj-,GITHUB_TOKEN=ghp_,STRIPE_API_KEY=sk_live_,TAVILY_API_KEY=tvly-}"$(openssl rand -hex 18)" PORT=80 >"$dir/state/.env"
@@ -28,19 +31,37 @@ prepare_project() {
 
 # Follows docs/deploy-agent.md. The project's files come with the CA's ConfigMap, instead of an image of their own.
 test_hidden_keys() {
-	local page=$copy/deploy-agent.md routes
-	routes=$(echo api.{openai,github,stripe,tavily}.com:443=10.244.0.1:9443 | tr ' ' ,)
+	local page=$copy/deploy-agent.md
 	prepare_project
 	guide 'create configmap' "$page" | sed '/create namespace/d; s/$/ --from-file services.pem,agent.py,.env.example/' | follow
 	guide '--provisioner acme' "$page" | follow
 	guide 'oidc add k8s-broker' "$page" | follow
 	guide '--agent acme/assistant' "$page" | expect 'secret but readable +none' follow
 	sed -i -e 's#REGISTRY/ASSISTANT:VERSION#localhost/crew:v1\n        workingDir: /run/hexrd#' \
-		-e "s#\[broker]#[broker, --connect-to, '$routes', --private, 10.244.0.1/32, --upstream-ca, /run/hexrd/services.pem]#" "$copy/kubernetes/agent-login.yaml"
+		-e "$broker_to_stand_in" "$copy/kubernetes/agent-login.yaml"
 	start_example agent-login.yaml
 	guide agent-login.yaml "$page" | follow
 	guide 'exec deploy/assistant' "$page" | expect '^hexr~TAVILY_API_KEY$' follow
-	eventually prints '^done$' kubectl -n acme logs deploy/assistant -c agent
+	expect_hidden_keys assistant
+}
+
+test_hidden_keys_with_spire() {
+	local page=$copy/deploy-agent.md command
+	prepare_project
+	follow <<<'kubectl -n acme create configmap project --from-file services.pem,agent.py,.env.example'
+	command=$(grep -o '\[hexrd, run, [^]]*]' "$page")
+	sed -e 's#REGISTRY/\(.*\):VERSION#localhost/\1:v1#' -e "$broker_to_stand_in" \
+		-e "s#\[hexrd, run, .*#$command\n        workingDir: /run/hexrd#" \
+		-e '/volumeMounts:/a\        - {name: project, mountPath: /run/hexrd}' \
+		-e '/volumes:/a\      - {name: project, configMap: {name: project}}' ../kubernetes/crew/spire.yaml >"$copy/kubernetes/crew/spire.yaml"
+	guide 'roles={acme/crew/main}' "$page" | expect 'secret but readable +none' follow
+	expect_hidden_keys crew
+	stop_crew
+}
+
+# expect_hidden_keys DEPLOYMENT
+expect_hidden_keys() {
+	eventually prints '^done$' kubectl -n acme logs "deploy/$1" -c agent
 	[ "$(grep -cE '^(\w+) \w*hexr~\1 200$' <<<"$output")" = 4 ] || die "a key is visible, or did not reach its service: $output"
 }
 

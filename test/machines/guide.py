@@ -7,7 +7,7 @@ from pathlib import Path
 from shell import Shell
 
 DOCS = Path(__file__).parents[2] / "docs"
-PAGES = "".join((DOCS / page).read_text() for page in ("machines.md", "deploy-agent.md"))
+PAGES = "".join((DOCS / page).read_text() for page in ("machines.md", "deploy-agent.md", "../deploy/README.md"))
 BUCKETS = {"backups": "/var/lib/hexrd-backup/", "audit": "/var/lib/hexrd-archive/"}
 
 
