@@ -1,4 +1,4 @@
-# What the chart uses of SPIRE's ClusterSPIFFEID, for a Kubernetes API without SPIRE: a field that is not here is an error.
+# What the chart and the manual use of SPIRE's ClusterSPIFFEID, for a Kubernetes API without SPIRE: a field that is not here is an error.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: clusterspiffeids.spire.spiffe.io}
@@ -21,6 +21,7 @@ spec:
             properties:
               className: {type: string}
               spiffeIDTemplate: {type: string}
+              federatesWith: {type: array, items: {type: string}}
               dnsNameTemplates: {type: array, items: {type: string}}
               workloadSelectorTemplates: {type: array, items: {type: string}}
               namespaceSelector: &selector

@@ -39,6 +39,10 @@ kubectl apply --server-side --warnings-as-errors --dry-run=server --recursive -f
 # A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
+# The manual's federation outlasts an upgrade.
+eval "$(grep 'kubectl patch clusterspiffeid' ../../docs/identities.md)"
+helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'provisioners={acme}' >/dev/null
+[ "$(kubectl get clusterspiffeid/hexrd-node --output 'jsonpath={.spec.federatesWith[0]}')" = partner.example ]
 helm uninstall hexrd --namespace first
 # A release of 0.5.0 upgrades with its values, which lack the newer keys. That restarts no pod.
 git -C ../.. archive be20b319 deploy/helm | tar -x -C "$dir"

@@ -117,3 +117,21 @@ def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
         laptop.sh(call_from_both)
 
     assert [key for key, _ in laptop.received] == [KEY, KEY, f"{KEY}2", f"{KEY}2"]
+
+
+@pytest.mark.long
+def test_only_a_provisioner_withdraws_a_key(tmp_path_factory: pytest.TempPathFactory) -> None:
+    (withdraw,) = (command for command in commands("docs/keys.md") if command.startswith("hexrd delete"))
+    not_found, denied, not_allowed = 3, 4, 9
+    as_blog = "hexrd dev exec /agent/dev/blog/main -- hexrd"
+
+    with open_laptop(tmp_path_factory.mktemp("home")) as laptop:
+        laptop.sh("mkdir shop; cd shop; echo PORT=80 > .env; hexrd run --import .env -- true")
+        laptop.put("blog/*", "OPENAI_API_KEY", KEY)
+        for change in ("put", "delete", "destroy --all"):
+            laptop.sh(f"echo other | {as_blog} {change} OPENAI_API_KEY", denied)
+        assert "is shadowed" in laptop.sh(f"echo other | {as_blog} put OPENAI_API_KEY --scope main", not_allowed).stderr
+        assert laptop.sh(f"{as_blog} get OPENAI_API_KEY").stdout == KEY
+
+        laptop.sh(f"cd shop; {withdraw}")
+        laptop.sh(f"{as_blog} get OPENAI_API_KEY", not_found)
