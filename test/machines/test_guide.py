@@ -8,7 +8,7 @@ from shell import Shell
 
 RUN = commands("Check what the agent gets")[0].split(" -- ")[0]
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
-DENIED = 4
+DENIED, UNAVAILABLE = 4, 6
 CA_KEY = "--ca-key $HOME/offline/ca.key"
 INSTALLED = (
     {f"node{n}": f"machines/node{n}/etc/hexrd" for n in range(1, 5)}
@@ -145,6 +145,25 @@ def test_the_agent_runs_as_a_service(sh):
     sh("ssh root@apps systemctl restart crew")
     sh.wait_for(f"{journal} | grep -E '^(TAVILY_API_KEY|Traceback)'")
     assert_the_keys_are_hidden_and_work(sh(journal))
+
+
+def test_an_agent_outlasts_an_outage(sh: Shell) -> None:
+    call = "curl -si --oauth2-bearer $TAVILY_API_KEY https://api.tavily.com/usage -w '\\nstatus %{http_code}\\n'"
+    (sh.directory / "ask.sh").write_text(f"echo ready; while read -r _; do {call}; done\n")
+    sh("scp ask.sh crew@apps:")
+    sh.start("agent", f"{RUN} -- sh ask.sh")
+    sh.expect("agent", "ready")
+
+    sh("ssh root@node1 systemctl stop hexrd && ssh root@node2 systemctl stop hexrd")
+    sh.expect("agent", "status 503", send="ask")
+    assert re.search(r"(?im)^retry-after: 1$", sh.log("agent"))
+    assert re.search(r"(?im)^hexr-broker: ", sh.log("agent"))
+    sh(f"{RUN} -- true", code=UNAVAILABLE)
+
+    sh("ssh root@node1 systemctl start hexrd && ssh root@node2 systemctl start hexrd")
+    sh.wait_for("hexrd status | grep '1 more of 3'")
+    sh.expect("agent", "status 200", send="ask")
+    sh.kill("agent")
 
 
 def test_a_fourth_node_and_no_keys_left(sh):
