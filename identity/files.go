@@ -61,12 +61,10 @@ func openFiles(ctx context.Context, cfg Config) (*fileSource, error) {
 }
 
 // loadFirst loads all parts, trying again until Timeout: what renews the files
-// may start after us.
+// may start after us. Its last try is at the timeout, so a process never exits
+// for files that have been renewed.
 func (s *fileSource) loadFirst(ctx context.Context) error {
-	limit := time.NewTimer(s.cfg.Timeout)
-	defer limit.Stop()
-	tick := time.NewTicker(min(s.cfg.PollInterval, s.cfg.Timeout))
-	defer tick.Stop()
+	deadline := time.Now().Add(s.cfg.Timeout)
 	for first := true; ; first = false {
 		err := s.loadAll()
 		if err == nil {
@@ -75,11 +73,11 @@ func (s *fileSource) loadFirst(ctx context.Context) error {
 		if first {
 			s.cfg.Logger.Warn("waiting for usable identity files", "error", err)
 		}
-		select {
-		case <-tick.C:
-		case <-limit.C:
+		left := time.Until(deadline)
+		if left <= 0 {
 			return fmt.Errorf("no identity within %s: %w", s.cfg.Timeout, err)
-		case <-ctx.Done():
+		}
+		if !sleep.For(ctx, min(s.cfg.PollInterval, left)) {
 			return fmt.Errorf("wait for identity files: %w", ctx.Err())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
@@ -277,6 +278,23 @@ func TestFilesMayComeLater(t *testing.T) {
 	if err := r.src.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestFilesMayComeJustBeforeTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := newTestCA(t)
+		cfg := write(t, t.TempDir(), ca, ca.leaf([]string{agent}, nil))
+		cfg.PollInterval, cfg.Timeout = 2*time.Second, 15*time.Second
+		replace(t, cfg.BundleFile, nil)
+		time.AfterFunc(cfg.Timeout-time.Millisecond, func() { replace(t, cfg.BundleFile, certPEM(ca)) })
+		src, err := Open(t.Context(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := src.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestFilesThatNeverCome(t *testing.T) {
