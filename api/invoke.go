@@ -110,7 +110,7 @@ func (d *dispatcher) end(method string, md metadata, began time.Time, err *error
 		*err = errInternal
 	}
 	method = d.metricName(method)
-	d.logFailure(method, *err)
+	*err = d.logFailure(method, *err)
 	answer := d.metrics.answered(method, *err, time.Since(began))
 	if d.traced != nil && md.traceParent != "" {
 		d.traced(method, answer, md.traceParent, began)
@@ -196,16 +196,18 @@ func (d *dispatcher) validate(req proto.Message) error {
 	return invalid(strings.TrimSpace(protovalidate.FieldPathString(v.GetField()) + ": " + v.GetMessage()))
 }
 
-// logFailure logs an error that is no refusal, since the caller only hears INTERNAL. It leaves out the errors of a connection,
-// which any caller can cause by hanging up.
-func (d *dispatcher) logFailure(method string, err error) {
+// logFailure logs an error that is no refusal, and replaces it by an INTERNAL that names this node, since the client chose the node.
+// It returns other errors unchanged. Those include the errors of a connection, which any caller can cause by hanging up.
+func (d *dispatcher) logFailure(method string, err error) error {
 	if err == nil || refusalOf(err) != errInternal || errors.Is(err, errInternal) {
-		return
+		return err
 	}
 	var network *net.OpError
-	if _, fromGRPC := status.FromError(err); !fromGRPC && !errors.As(err, &network) {
-		d.failed.Do(func() { d.log.Error("request failed with an internal error", "method", method, "error", err) })
+	if _, fromGRPC := status.FromError(err); fromGRPC || errors.As(err, &network) {
+		return err
 	}
+	d.failed.Do(func() { d.log.Error("request failed with an internal error", "method", method, "error", err) })
+	return errInternal.With("internal error: see the log of node " + d.replica.NodeID())
 }
 
 // logPanic logs where a handler panicked, but not the panic's value, which may hold a secret. The

@@ -15,7 +15,6 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/node/nodepb"
 	"github.com/hexrdev/hexrd/node/raftlog"
 	"github.com/hexrdev/hexrd/seal"
@@ -45,7 +44,7 @@ func (n *Node) Backup(ctx context.Context, header func(context.Context) (*nodepb
 	if err != nil {
 		return err
 	}
-	if err := quiet.Guard("the backup", func() error { return store.Verify(ctx, content, n.cfg.Keys) }); err != nil {
+	if err := n.verifyOutgoing(ctx, content); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
 	files, err := checkpointFiles(content)
@@ -58,12 +57,32 @@ func (n *Node) Backup(ctx context.Context, header func(context.Context) (*nodepb
 // Unpack fills an empty directory as if a node had just installed the backup as a snapshot. OpenSurvivor opens it then.
 // open returns the keyring that the header holds; nothing is written before that.
 func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.BackupHeader) (*seal.Keyring, error)) error {
-	s := &snapshots{dir: filepath.Join(dir, snapshotsDir), log: slog.New(slog.DiscardHandler)}
-	part := filepath.Join(s.dir, "backup"+partSuffix)
-	if err := durable.MakeDir(part); err != nil {
-		return fmt.Errorf("unpack backup: %w", err)
+	_, err := UnpackAndReport(ctx, dir, in, open)
+	return err
+}
+
+// UnpackAndReport is Unpack, and also names the backup's damaged tables, whose live rows it has copied into new ones.
+func UnpackAndReport(ctx context.Context, dir string, in io.Reader, open func(*nodepb.BackupHeader) (*seal.Keyring, error)) (repaired []string, err error) {
+	part := filepath.Join(dir, snapshotsDir, "backup"+partSuffix)
+	keys, err := readBackup(in, part, open)
+	if err == nil {
+		repaired, err = store.Repair(ctx, part, keys)
 	}
-	err := readArchive(in, part, func(header []byte) (_ *seal.Keyring, err error) {
+	if err == nil {
+		err = installBackup(dir, part, keys)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("unpack backup: %w", err)
+	}
+	return repaired, nil
+}
+
+// readBackup writes a backup's checkpoint into the directory part, and returns its keyring.
+func readBackup(in io.Reader, part string, open func(*nodepb.BackupHeader) (*seal.Keyring, error)) (keys *seal.Keyring, err error) {
+	if err := durable.MakeDir(part); err != nil {
+		return nil, err
+	}
+	err = readArchive(in, part, func(header []byte) (_ *seal.Keyring, err error) {
 		var h nodepb.BackupHeader
 		if err := proto.Unmarshal(header, &h); err != nil {
 			return nil, errArchive
@@ -71,32 +90,32 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		if h.GetFormat() != backupFormat {
 			return nil, fmt.Errorf("%w: the backup has format %d, and this hexrd reads format %d: run a newer hexrd", fsm.ErrUnknownFormat, h.GetFormat(), backupFormat)
 		}
-		s.keys, err = open(&h)
-		return s.keys, err
+		keys, err = open(&h)
+		return keys, err
 	})
 	if err != nil {
-		return fmt.Errorf("unpack backup: %w", err)
+		return nil, err
 	}
 	if n, _ := io.ReadFull(in, make([]byte, 1)); n > 0 {
-		return fmt.Errorf("unpack backup: %w: trailing data after the checksum", errArchive)
+		return nil, fmt.Errorf("%w: trailing data after the checksum", errArchive)
 	}
-	var meta store.CheckpointMeta
-	if err := quiet.Guard("the backup", func() (err error) {
-		if err := store.Verify(ctx, part, s.keys); err != nil {
-			return err
-		}
-		meta, err = store.Inspect(part, s.keys)
+	return keys, nil
+}
+
+// installBackup makes the checkpoint in part the only snapshot of the data directory dir.
+func installBackup(dir, part string, keys *seal.Keyring) error {
+	meta, err := store.Inspect(part, keys)
+	if err != nil {
 		return err
-	}); err != nil {
-		return fmt.Errorf("unpack backup: %w", err)
 	}
+	s := &snapshots{dir: filepath.Join(dir, snapshotsDir), keys: keys, log: slog.New(slog.DiscardHandler)}
 	last := max(meta.Index, meta.Configuration.GetIndex()) // raft's own entries are in the log alone
 	sink, err := s.Create(raft.SnapshotVersionMax, last, meta.Term, fromServers(meta.Configuration.GetServers()), meta.Configuration.GetIndex(), nil)
 	if err != nil {
 		return err
 	}
 	if err := os.Rename(part, s.content(sink.ID()+partSuffix)); err != nil {
-		return fmt.Errorf("unpack backup: %w", err)
+		return err
 	}
 	if err := sink.Close(); err != nil {
 		return err

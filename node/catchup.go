@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +23,10 @@ type catchUp struct {
 	members *members
 	peers   Peers
 	store   *store.Store
+	log     *slog.Logger
 	done    atomic.Bool
+
+	warnedIn uint64 // the last term whose leader was logged as damaged; only run uses it
 }
 
 // CaughtUp reports whether this node's store has caught up with the leader's, and has not fallen behind again.
@@ -48,7 +52,7 @@ func (c *catchUp) run(ctx context.Context) {
 
 // check reports whether the store reaches the leader's in time.
 func (c *catchUp) check(ctx context.Context) bool {
-	index, known := c.leaderIndex(ctx)
+	leader, known := c.askLeader(ctx)
 	if !known {
 		return false
 	}
@@ -58,24 +62,28 @@ func (c *catchUp) check(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	c.done.Store(c.store.WaitApplied(ctx, index) == nil)
+	c.done.Store(c.store.WaitApplied(ctx, leader.Applied) == nil)
+	if !c.done.Load() && leader.CannotSendSnapshot && leader.Term != c.warnedIn {
+		c.warnedIn = leader.Term
+		c.log.Error("this node is behind, and the leader is too damaged to send a snapshot; "+letAnotherLead, "leader", leader.ID)
+	}
 	return c.done.Load()
 }
 
-// leaderIndex returns how far the leader has applied the log, once the leader has caught up itself.
-func (c *catchUp) leaderIndex(ctx context.Context) (index uint64, known bool) {
+// askLeader returns how far the leader has applied the log, once the leader has caught up itself.
+func (c *catchUp) askLeader(ctx context.Context) (status PeerStatus, known bool) {
 	id, addr := c.members.Leader()
 	switch id {
 	case "":
-		return 0, false
+		return PeerStatus{}, false
 	case c.members.self:
 		ctx, cancel := context.WithTimeout(ctx, configTimeout)
 		defer cancel()
 		known = c.done.Load() || c.members.CatchUp(ctx) == nil
-		return c.store.State().Index, known
+		return PeerStatus{Applied: c.store.State().Index}, known
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	status, err := c.peers.Status(ctx, id, addr)
-	return status.Applied, err == nil && !status.CatchingUp
+	return status, err == nil && !status.CatchingUp
 }

@@ -38,6 +38,8 @@ type Config struct {
 	// gives the one to send with a snapshot.
 	InstallKeys func(exported []byte) error
 	ExportKeys  func() ([]byte, error)
+	// ScrubKeys, if not nil, checks that the next start could read the keyring from the disk.
+	ScrubKeys func(context.Context) error
 
 	Stream StreamLayer
 	Peers  Peers
@@ -128,6 +130,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FreeBytes == nil {
 		c.FreeBytes = func() uint64 { return math.MaxUint64 }
+	}
+	if c.ScrubKeys == nil {
+		c.ScrubKeys = func(context.Context) error { return nil }
 	}
 	if c.OnStep == nil {
 		c.OnStep = func(string) {}

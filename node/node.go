@@ -46,6 +46,7 @@ type Node struct {
 	follower  *followerBatcher
 	catchUp   *catchUp
 	survey    *survey
+	findings  *findings
 
 	hadState  bool          // the directory held a node when it was opened
 	logMarks  marks         // those in the log then: the store may be behind it
@@ -172,10 +173,11 @@ func (n *Node) connectParts() {
 	n.runner.keeper = logKeeper{
 		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, takeSnapshot: n.runner.takeSnapshot,
 	}
-	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store}
+	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store, log: n.cfg.Logger}
 	n.survey = &survey{members: n.members, peers: peers, writes: n.raftLog.WriteTimes, log: n.cfg.Logger}
+	n.findings = newFindings(n.cfg.Logger)
 	n.machine.restored = n.runner.restored
-	n.snapshots.damaged = n.replaceSnapshot
+	n.snapshots.verify = n.checkBeforeSending
 }
 
 // Start lets the node take part. A node that was a member before first asks the others whether its disk is
@@ -235,7 +237,7 @@ func (n *Node) takePart() error {
 	for _, task := range []func(context.Context){
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run, n.catchUp.run,
 		expiry.runScopeIndex, n.runner.keeper.run, n.runner.keeper.guardDisk, reclaimer.run, n.newGiveWay().run, n.survey.run,
-		func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
+		n.newScrubber().run, func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)
 	}
@@ -273,17 +275,6 @@ func (n *Node) Mark(node string) (index, term uint64) {
 	index, term = n.store.State().Mark(node)
 	logged, reported := n.logMarks.get(node), n.leader.marks.get(node) // a report waits for the next entry, which a quiet cluster makes late
 	return max(index, logged.GetIndex(), reported.GetIndex()), max(term, logged.GetTerm(), reported.GetTerm())
-}
-
-// replaceSnapshot takes a snapshot in place of a damaged one. An entry makes sure that there is something new
-// to take.
-func (n *Node) replaceSnapshot() {
-	n.tasks.Go(func(ctx context.Context) {
-		n.leader.appendEmpty()
-		if err := n.runner.takeSnapshot(ctx); err != nil {
-			n.cfg.Logger.Warn("could not replace a damaged snapshot; waiting for the next snapshot", "error", err)
-		}
-	})
 }
 
 // storeFailed ends the node: what it applies would not become durable, or what

@@ -27,6 +27,8 @@ type PeerStatus struct {
 	Term   uint64
 	CutOff bool // see Contact
 	Writes raftlog.WriteTimes
+
+	CannotSendSnapshot bool // see Integrity; nodes up to 0.8.0 do not report it
 }
 
 // peers asks other nodes.

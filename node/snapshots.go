@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,9 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/seal"
-	"github.com/hexrdev/hexrd/store"
 )
 
 const (
@@ -43,10 +40,12 @@ type snapshots struct {
 	keys        *seal.Keyring
 	installKeys func([]byte) error
 	exportKeys  func() ([]byte, error)
-	damaged     func() // is called when a damaged snapshot can't be sent
+	verify      func(id string) error // is called before a snapshot is sent
 	log         *slog.Logger
 	made        atomic.Uint64
-	took        atomic.Int64 // nanoseconds for the last one
+	took        atomic.Int64  // nanoseconds for the last one
+	failures    atomic.Uint64 // snapshots of this node's store that have failed since the last good one
+	unreadable  atomic.Bool   // see Integrity.CannotSendSnapshot
 
 	mu       sync.Mutex
 	readers  map[string]int // of each snapshot
@@ -86,9 +85,15 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	}
 	k := &sink{s: s, meta: meta, dir: filepath.Join(s.dir, id+partSuffix), began: time.Now()}
 	if err := os.Mkdir(k.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("create snapshot: %w", err)
+		return nil, s.failed(fmt.Errorf("create snapshot: %w", err))
 	}
 	return k, nil
+}
+
+// failed counts and logs a snapshot that this node could not take. Raft's own log line lacks the error.
+func (s *snapshots) failed(err error) error {
+	s.log.Warn("could not take a snapshot; will retry", "failures", s.failures.Add(1), "error", err)
+	return err
 }
 
 // List returns the snapshots, the newest first. It leaves out an older one that can't be read, since the newest has all of it.
@@ -125,7 +130,9 @@ func snapshotIDs(dir string) (ids []string, err error) {
 // meta reads a snapshot's meta file. That is JSON, as in raft's own snapshot store, but sealed.
 func (s *snapshots) meta(id string) (*raft.SnapshotMeta, error) {
 	data, err := os.ReadFile(filepath.Join(s.dir, id, metaFile))
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	} else if err != nil {
 		return nil, err
 	}
 	plaintext, err := s.keys.OpenRow(s.metaAD(id), data)
@@ -177,6 +184,18 @@ func (s *snapshots) hold(id string) {
 	s.readers[id]++
 }
 
+// holdNewest is hold for the newest snapshot. It returns "" if it holds none.
+func (s *snapshots) holdNewest() (id string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids, err := snapshotIDs(s.dir)
+	if len(ids) == 0 {
+		return "", err
+	}
+	s.readers[ids[0]]++
+	return ids[0], nil
+}
+
 func (s *snapshots) release(id string) {
 	s.mu.Lock()
 	s.readers[id]--
@@ -210,15 +229,4 @@ func (s *snapshots) removeOld() {
 			s.log.Warn("could not remove an old snapshot", "error", err)
 		}
 	}
-}
-
-// verify reads all of a snapshot before it is sent: a follower must not get a damaged one.
-func (s *snapshots) verify(id string) error {
-	err := quiet.Guard("snapshot "+id, func() error { return store.Verify(context.Background(), s.content(id), s.keys) })
-	if err != nil {
-		s.log.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
-		s.damaged()
-		return fmt.Errorf("%w: %w", ErrSnapshot, err)
-	}
-	return nil
 }

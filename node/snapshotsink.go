@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,6 +39,9 @@ func (k *sink) fill(from *store.Store) error {
 	if err := from.Checkpoint(dir); err != nil {
 		return err
 	}
+	if err := store.VerifyManifest(dir); err != nil {
+		return err
+	}
 	_, err := store.Inspect(dir, k.s.keys)
 	return err
 }
@@ -74,15 +76,16 @@ func (k *sink) Close() error {
 		_ = k.pipe.Close()
 		err := <-k.result
 		if err == nil {
-			err = store.Verify(context.Background(), filepath.Join(k.dir, contentDir), k.s.keys)
+			err = k.s.checkReceived(filepath.Join(k.dir, contentDir))
 		}
 		if err != nil {
 			return errors.Join(fmt.Errorf("receive snapshot: %w", err), durable.RemoveAll(k.dir))
 		}
 	}
 	if err := k.finish(); err != nil {
-		return errors.Join(fmt.Errorf("write snapshot: %w", err), durable.RemoveAll(k.dir))
+		return errors.Join(k.s.failed(fmt.Errorf("write snapshot: %w", err)), durable.RemoveAll(k.dir))
 	}
+	k.s.failures.Store(0)
 	k.s.made.Add(1)
 	k.s.took.Store(int64(time.Since(k.began)))
 	k.s.removeOld()

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -45,16 +46,19 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	return a, nil
 }
 
-func adminHandler(r *prometheus.Registry, healthy func() (bool, string), leave func(context.Context) error, releaseFiles, addIssuer http.HandlerFunc, u *keyring.Unsealing) http.Handler {
+func adminHandler(r *prometheus.Registry, st *status, leave func(context.Context) error, releaseFiles, addIssuer http.HandlerFunc, u *keyring.Unsealing) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
-		if ok, why := healthy(); !ok {
+		if ok, why := st.Healthy(); !ok {
 			http.Error(w, why, http.StatusServiceUnavailable)
 		}
+	})
+	mux.HandleFunc("GET /members", func(w http.ResponseWriter, r *http.Request) { // for the warnings of `hexrd leave`
+		_ = json.NewEncoder(w).Encode(map[string]any{"node": st.nodeID, "members": st.Members(r.Context())})
 	})
 	mux.HandleFunc("POST /leave", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), leaveTimeout)

@@ -38,6 +38,8 @@ type Backup struct {
 	Checkpoint  audit.Checkpoint // in the backup; it proves the rows up to its size
 	Signers     []string         // of the checkpoint
 	LogKey      string           // as `hexrd audit key` prints it; a forged backup has another
+	// RepairedTables had bad blocks on the node that made the backup. All live rows were readable, and were copied into new tables.
+	RepairedTables []string
 }
 
 // BackupSource is a backup to verify or restore.
@@ -74,7 +76,7 @@ type unpacked struct {
 // the audit by the signatures in the backup.
 func unpack(ctx context.Context, c node.Config, from BackupSource) (u unpacked, err error) {
 	var header *nodepb.BackupHeader
-	if err := node.Unpack(ctx, c.Dir, from.Reader, func(h *nodepb.BackupHeader) (_ *seal.Keyring, err error) {
+	if u.RepairedTables, err = node.UnpackAndReport(ctx, c.Dir, from.Reader, func(h *nodepb.BackupHeader) (_ *seal.Keyring, err error) {
 		header = h
 		u.keys, err = from.Opener.Open(ctx, h)
 		return u.keys, err

@@ -1,10 +1,6 @@
 package server
 
-import (
-	"math"
-
-	"golang.org/x/sys/unix"
-)
+import "math"
 
 // space is how much room a disk has left. As disks fill up, the leader refuses more and more
 // operations, so that what makes room still works on a disk that is nearly full.
@@ -53,14 +49,4 @@ func spareBytes(free, total uint64) int64 {
 		return math.MaxInt64
 	}
 	return int64(min(free, math.MaxInt64)) - int64(diskMarks[spaceLow]*float64(min(total, countedDisk))/100)
-}
-
-// diskSpace is what the file system of dir has for this process, and its size,
-// in bytes; zero where that can't be told.
-func diskSpace(dir string) (free, total uint64) {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
-		return 0, 0
-	}
-	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize)
 }

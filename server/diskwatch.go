@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
@@ -63,7 +64,7 @@ func (d *diskWatch) run(ctx context.Context, st *status, transfer func(ctx conte
 // look returns the state of this node's disk, and logs when it has changed.
 func (d *diskWatch) look() space {
 	was := space(d.own.Load())
-	free, total := diskSpace(d.dir)
+	free, total := durable.Space(d.dir)
 	now := was.after(free, total)
 	d.own.Store(uint32(now))
 	text := map[space]string{

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/identity"
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/node"
 )
 
@@ -22,6 +23,7 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
 	m.addDisk(st.disk)
+	m.addIntegrity(st.node.Integrity)
 	m.gauge("store_bytes", "Size of this node's store, which is about that of a snapshot.", func() float64 {
 		return float64(st.node.Store().Size())
 	})
@@ -124,14 +126,14 @@ func (m metrics) addState(state func() *fsm.State) {
 
 func (m metrics) addDisk(disk *diskWatch) {
 	m.gauge("disk_free_ratio", "Share of the data directory's file system that is free.", func() float64 {
-		free, total := diskSpace(disk.dir)
+		free, total := durable.Space(disk.dir)
 		if total == 0 {
 			return 0
 		}
 		return float64(free) / float64(total)
 	})
 	m.gauge("disk_free_bytes", "Free space in the data directory's file system.", func() float64 {
-		free, _ := diskSpace(disk.dir)
+		free, _ := durable.Space(disk.dir)
 		return float64(free)
 	})
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
@@ -139,6 +141,14 @@ func (m metrics) addDisk(disk *diskWatch) {
 	})
 	m.gauge("disk_verdict", "On the leader: the state that decides what is refused, of its own and a majority's disks.", func() float64 {
 		return float64(disk.verdict.Load())
+	})
+}
+
+func (m metrics) addIntegrity(integrity func() node.Integrity) {
+	m.gauge("damaged", "1 if this node has found damage in its files.", func() float64 { return bit(len(integrity().Damaged) > 0) })
+	m.gauge("snapshots_failing", "1 if this node's last three snapshots failed.", func() float64 { return bit(integrity().SnapshotsFailing) })
+	m.gauge("last_scrub_seconds", "When the last complete scrub began, in Unix seconds; 0 if there was none since the start.", func() float64 {
+		return float64(max(0, integrity().Scrubbed.Unix()))
 	})
 }
 

@@ -190,12 +190,12 @@ func (s *Server) introduction() cluster.Introduction {
 func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64) (err error) {
 	s.node, err = node.Open(node.Config{
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
-		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export,
+		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export, ScrubKeys: s.keys.Scrub,
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
 		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log, OnLogWrite: newLogWriteHistogram(s.registry),
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
-		Refuse: s.disk.refuse, OnStep: s.start.enter, SpareBytes: func() int64 { return spareBytes(diskSpace(s.cfg.DataDir)) },
-		FreeBytes: func() uint64 { free, _ := diskSpace(s.cfg.DataDir); return free },
+		Refuse: s.disk.refuse, OnStep: s.start.enter, SpareBytes: func() int64 { return spareBytes(durable.Space(s.cfg.DataDir)) },
+		FreeBytes: func() uint64 { free, _ := durable.Space(s.cfg.DataDir); return free },
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,
 		},
@@ -258,7 +258,7 @@ func (s *Server) answer() (err error) {
 	}
 	s.front, err = s.serve(s.listener, callers, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, forCallers.Healthy, s.Leave, s.releaseFiles, change(s.addOIDCIssuer), s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.status, s.Leave, s.releaseFiles, change(s.addOIDCIssuer), s.unsealing), s.log)
 	}
 	return err
 }

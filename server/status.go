@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/node/raftlog"
@@ -83,7 +84,7 @@ const archiveSilence = 2 * time.Hour
 func (s *status) Status() *hexrv1.StatusResponse {
 	st, store := s.node.Status(), s.node.Store()
 	id := store.State().ClusterID
-	free, total := diskSpace(s.disk.dir)
+	free, total := durable.Space(s.disk.dir)
 	ready, why := s.Healthy()
 	warnings := s.clock.warnings()
 	if s.members.MeetsOtherEpoch() {
@@ -97,6 +98,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		warnings = append(warnings, "audit_keep is set, but nothing was archived in the last two hours, so the audit log keeps growing: "+
 			"start `hexrd audit archive`, or read its log")
 	}
+	own := s.forNodes("")
 	return &hexrv1.StatusResponse{
 		Warning:   strings.Join(warnings, "; also, "),
 		ClusterId: hex.EncodeToString(id[:]), Node: s.nodeID, Role: st.Role, Leader: st.LeaderID, Term: st.Term,
@@ -104,7 +106,8 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: unlessNever(store.State().LastBackup), Epoch: store.State().EpochName(),
 		LastArchive: unlessNever(store.State().ArchivedAt), RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
-		DiskMissingBytes: missingSpace(s.forNodes(""), store.Size()), SlowWrite: unlessZero(st.Writes.Slow), DisksStalled: s.node.Contact().Stalled,
+		DiskMissingBytes: missingSpace(own, store.Size()), SlowWrite: unlessZero(st.Writes.Slow), DisksStalled: s.node.Contact().Stalled,
+		DamagedFiles: own.GetDamagedFiles(), ScrubbedAt: unlessNever(own.GetScrubbedAt()), SnapshotsFailing: own.GetSnapshotsFailing(),
 	}
 }
 
@@ -135,7 +138,7 @@ func unlessZero(d time.Duration) *durationpb.Duration {
 
 // forNodes answers another node, and tells it its own mark.
 func (s *status) forNodes(from string) *clusterpb.StatusResponse {
-	st, store := s.node.Status(), s.node.Store()
+	st, store, files := s.node.Status(), s.node.Store(), s.node.Integrity()
 	resp := &clusterpb.StatusResponse{
 		Id: s.nodeID, Role: st.Role, LastIndex: st.LastIndex, Applied: store.State().Index,
 		Version: s.version, NodeTime: fault.Now().UnixNano(),
@@ -144,8 +147,12 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
 		BackupReports: s.backups.known(), StoreBytes: store.Size(), LatestWrite: int64(st.Writes.Latest), SlowWrite: int64(st.Writes.Slow),
 		Term: st.Term, CutOff: s.node.Contact().CutOff,
+		DamagedFiles: files.Damaged, SnapshotsFailing: files.SnapshotsFailing, CannotSendSnapshot: files.CannotSendSnapshot,
 	}
-	if free, total := diskSpace(s.disk.dir); total > 0 {
+	if !files.Scrubbed.IsZero() {
+		resp.ScrubbedAt = files.Scrubbed.UnixNano()
+	}
+	if free, total := durable.Space(s.disk.dir); total > 0 {
 		resp.DiskFreeBytes = &free
 	}
 	resp.CertificateLacksAddress = slices.ContainsFunc(resp.Members, func(m *clusterpb.Member) bool { return m.GetId() == s.nodeID && s.svid.lacks(m.GetAddress()) })
@@ -212,6 +219,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
 			m.DiskMissingBytes = missingSpace(a.Value, largestStore)
 			m.SlowWrite, m.CutOff = unlessZero(time.Duration(a.Value.GetSlowWrite())), a.Value.GetCutOff()
+			m.DamagedFiles, m.ScrubbedAt, m.SnapshotsFailing = a.Value.GetDamagedFiles(), unlessNever(a.Value.GetScrubbedAt()), a.Value.GetSnapshotsFailing()
 			m.CertificateLacksAddress = a.Value.GetCertificateLacksAddress()
 			m.CatchingUp = standing.Of(a.Value, a.Err) != standing.Current
 			if a.Member.GetVoter() && !m.CatchingUp {

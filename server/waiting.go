@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -77,7 +78,7 @@ func (b waitingBackend) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Resul
 }
 
 func (b waitingBackend) Status() *hexrv1.StatusResponse {
-	free, total := diskSpace(b.dataDir)
+	free, total := durable.Space(b.dataDir)
 	return &hexrv1.StatusResponse{
 		Node: b.nodeID, Role: "waiting", Version: b.version, NotReady: b.w.Reason(), MaxLevel: fsm.MaxLevel(),
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: spaceOK.after(free, total).String(),

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -63,30 +62,4 @@ func Inspect(dir string, keys *seal.Keyring) (CheckpointMeta, error) {
 		return CheckpointMeta{}, fmt.Errorf("inspect checkpoint: %w", err)
 	}
 	return CheckpointMeta{Index: st.Index, Term: st.Term, Configuration: st.Configuration, Clean: resealed.GetClean()}, nil
-}
-
-// Verify reads every block of a checkpoint's directory: damage that Inspect does
-// not meet is fsm.ErrCorrupt.
-func Verify(ctx context.Context, dir string, keys *seal.Keyring) (err error) {
-	if _, err := Inspect(dir, keys); err != nil {
-		return err
-	}
-	db, err := openPebble(dir, tableSize, slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	it, err := db.NewIterWithContext(ctx, nil)
-	if err != nil {
-		return fmt.Errorf("%w: scan: %w", fsm.ErrCorrupt, err)
-	}
-	for it.First(); it.Valid() && ctx.Err() == nil; it.Next() {
-		if _, err := it.ValueAndErr(); err != nil {
-			break // Close says it too
-		}
-	}
-	if err := it.Close(); err != nil {
-		return fmt.Errorf("%w: scan: %w", fsm.ErrCorrupt, err)
-	}
-	return ctx.Err()
 }

@@ -34,12 +34,26 @@ const (
 // openPebble opens a database directory, read-only if failed is nil. Pebble's write-ahead log is off, since the raft log serves as
 // one. A crash leaves a prefix of the batches.
 func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*pebble.DB, error) {
-	readOnly := failed == nil
 	cache := pebble.NewCache(blockCache)
 	defer cache.Unref()
+	options := pebbleOptions(size, log, failed)
+	options.Cache = cache
+	db, err := pebble.Open(dir, options)
+	if err == nil {
+		return db, nil
+	}
+	var errno syscall.Errno                                // the file system's: full, locked, not permitted
+	if errors.As(err, &errno) && errno != syscall.ENOENT { // a missing file is damage
+		return nil, fmt.Errorf("open store: %w", err)
+	}
+	return nil, fmt.Errorf("%w: open: %w", fsm.ErrCorrupt, err)
+}
+
+func pebbleOptions(size int64, log *slog.Logger, failed func(error)) *pebble.Options {
+	readOnly := failed == nil
 	options := &pebble.Options{
 		L0CompactionThreshold: level0Tables, TargetFileSizes: [7]int64{size, size, size, size, size, size, size}, LBaseMaxBytes: 8 * size,
-		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebbleFormat, MemTableSize: memTableSize, Cache: cache,
+		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebbleFormat, MemTableSize: memTableSize,
 		Logger: quiet.Library{
 			Log: log, Message: "the store's database reported a failure; check the disk",
 			Info: quiet.Never, Warn: slog.LevelWarn, Error: slog.LevelError,
@@ -60,15 +74,7 @@ func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
 		options.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression } // what is sealed does not shrink
 	}
-	db, err := pebble.Open(dir, options)
-	if err == nil {
-		return db, nil
-	}
-	var errno syscall.Errno // the file system's: full, locked, not permitted
-	if errors.As(err, &errno) {
-		return nil, fmt.Errorf("open store: %w", err)
-	}
-	return nil, fmt.Errorf("%w: open: %w", fsm.ErrCorrupt, err)
+	return options
 }
 
 // damaged says in our words that a table can't be read.

@@ -21,6 +21,9 @@ const (
 // file system, whose files are durable; the directory is moved in. It is durable
 // before it returns: a crash on the way leaves the old content or the new.
 func (s *Store) Restore(dir string) error {
+	if err := VerifyManifest(dir); err != nil {
+		return err
+	}
 	if _, err := Inspect(dir, s.codec.keys); err != nil {
 		return err
 	}

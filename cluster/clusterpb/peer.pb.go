@@ -643,6 +643,10 @@ type StatusResponse struct {
 	SlowWrite               int64                    `protobuf:"varint,52,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                                                                      // likewise
 	Term                    uint64                   `protobuf:"varint,53,opt,name=term,proto3" json:"term,omitempty"`                                                                                                                 // 0 for nodes up to 0.7.0
 	CutOff                  bool                     `protobuf:"varint,54,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`                                                                                               // as in hexr.v1.Member
+	DamagedFiles            []string                 `protobuf:"bytes,55,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                                                                              // as in node.Integrity; unset for nodes up to 0.8.0
+	ScrubbedAt              int64                    `protobuf:"varint,56,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                                                                                   // likewise, in Unix nanoseconds
+	SnapshotsFailing        bool                     `protobuf:"varint,57,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`                                                                 // likewise
+	CannotSendSnapshot      bool                     `protobuf:"varint,58,opt,name=cannot_send_snapshot,json=cannotSendSnapshot,proto3" json:"cannot_send_snapshot,omitempty"`                                                         // likewise
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -848,6 +852,34 @@ func (x *StatusResponse) GetTerm() uint64 {
 func (x *StatusResponse) GetCutOff() bool {
 	if x != nil {
 		return x.CutOff
+	}
+	return false
+}
+
+func (x *StatusResponse) GetDamagedFiles() []string {
+	if x != nil {
+		return x.DamagedFiles
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetScrubbedAt() int64 {
+	if x != nil {
+		return x.ScrubbedAt
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetSnapshotsFailing() bool {
+	if x != nil {
+		return x.SnapshotsFailing
+	}
+	return false
+}
+
+func (x *StatusResponse) GetCannotSendSnapshot() bool {
+	if x != nil {
+		return x.CannotSendSnapshot
 	}
 	return false
 }
@@ -1640,7 +1672,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\xd4\b\n" +
+	"\rStatusRequest\"\xf9\t\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1671,7 +1703,12 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\n" +
 	"slow_write\x184 \x01(\x03R\tslowWrite\x12\x12\n" +
 	"\x04term\x185 \x01(\x04R\x04term\x12\x17\n" +
-	"\acut_off\x186 \x01(\bR\x06cutOff\x1aZ\n" +
+	"\acut_off\x186 \x01(\bR\x06cutOff\x12#\n" +
+	"\rdamaged_files\x187 \x03(\tR\fdamagedFiles\x12\x1f\n" +
+	"\vscrubbed_at\x188 \x01(\x03R\n" +
+	"scrubbedAt\x12+\n" +
+	"\x11snapshots_failing\x189 \x01(\bR\x10snapshotsFailing\x120\n" +
+	"\x14cannot_send_snapshot\x18: \x01(\bR\x12cannotSendSnapshot\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\x1a_\n" +

@@ -211,6 +211,12 @@ func showBackup(o output, b server.Backup) error {
 		"cluster_id": fmt.Sprintf("%x", b.ClusterID), "time": b.LastTime.UTC(), "secrets": b.Secrets, "audit_rows": b.AuditRows,
 		"signed_rows": b.Checkpoint.Size, "signers": b.Signers, "audit_key": b.LogKey,
 	}
-	return o.one(result, "cluster   %x\ntime      %s\nholds     %d secrets and %d audit rows\nverified  %d rows, signed by %s\naudit key %s",
-		b.ClusterID, b.LastTime.UTC().Format(time.RFC3339), b.Secrets, b.AuditRows, b.Checkpoint.Size, strings.Join(b.Signers, ", "), b.LogKey)
+	repaired := ""
+	if len(b.RepairedTables) > 0 {
+		result["repaired_tables"] = b.RepairedTables
+		repaired = "\nWARNING   the node that made this backup had bad blocks in " + strings.Join(b.RepairedTables, ", ") +
+			". Nothing is lost: a restore copies the live rows into new tables, and needs room for that copy"
+	}
+	return o.one(result, "cluster   %x\ntime      %s\nholds     %d secrets and %d audit rows\nverified  %d rows, signed by %s\naudit key %s%s",
+		b.ClusterID, b.LastTime.UTC().Format(time.RFC3339), b.Secrets, b.AuditRows, b.Checkpoint.Size, strings.Join(b.Signers, ", "), b.LogKey, repaired)
 }

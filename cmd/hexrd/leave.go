@@ -4,6 +4,8 @@ import (
 	"net/http"
 
 	"github.com/spf13/cobra"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
 func newLeaveCommand() *cobra.Command {
@@ -18,6 +20,13 @@ the keyring. To rejoin, the machine needs an empty data directory, and either a 
 or a token from ` + "`hexrd token create NODE-ID --replace`" + `.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			var cluster struct {
+				Node    string
+				Members *hexrv1.MembersResponse
+			}
+			if askAdmin(cmd, http.MethodGet, "/members", nil, &cluster) == nil { // nodes up to 0.8.0 lack the route
+				warnOfRisks(cmd, cluster.Node, cluster.Members)
+			}
 			if err := askAdmin(cmd, http.MethodPost, "/leave", nil, nil); err != nil {
 				return err
 			}

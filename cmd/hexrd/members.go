@@ -7,7 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 )
 
 func newMembersCommand() *cobra.Command {
@@ -26,6 +28,7 @@ func newMembersCommand() *cobra.Command {
 	cmd.AddCommand(
 		clientCommand("remove NODE-ID", "Permanently remove a node from the cluster", cobra.ExactArgs(1),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {
+				warnBeforeLosing(ctx, cmd, c, args[0])
 				if err := c.RemoveMember(ctx, args[0]); err != nil {
 					return err
 				}
@@ -45,4 +48,16 @@ func newMembersCommand() *cobra.Command {
 			}),
 	)
 	return cmd
+}
+
+// warnBeforeLosing warns if a voter is about to be removed or replaced while another one is damaged. It never stops the command.
+func warnBeforeLosing(ctx context.Context, cmd *cobra.Command, c *client.Client, voter string) {
+	m, _ := c.Members(ctx) // the command's own call reports a cluster that is unreachable, or a caller that is denied
+	warnOfRisks(cmd, voter, m)
+}
+
+func warnOfRisks(cmd *cobra.Command, voter string, m *hexrv1.MembersResponse) {
+	for _, risk := range health.RisksWithout(voter, m) {
+		cmd.PrintErrln("hexrd: warning: " + risk)
+	}
 }

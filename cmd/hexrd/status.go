@@ -120,14 +120,25 @@ func ageOr(t *timestamppb.Timestamp, none string) string {
 }
 
 func showMembers(o output, m *hexrv1.MembersResponse) error {
-	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION\tMAX-LEVEL")
+	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION\tMAX-LEVEL\tSCRUB")
 	byID := func(a, b *hexrv1.Member) int { return strings.Compare(a.GetId(), b.GetId()) }
 	for _, n := range slices.SortedFunc(slices.Values(m.GetMembers()), byID) {
-		reported := []any{n.GetApplied(), n.GetLag(), health.DiskState(n), n.GetVersion(), n.GetMaxLevel()}
+		reported := []any{n.GetApplied(), n.GetLag(), health.DiskState(n), n.GetVersion(), n.GetMaxLevel(), scrubResult(n)}
 		if !n.Answered() { // a lag of 0 would say that it has caught up
-			reported = []any{"-", "-", "-", "-", "-"}
+			reported = []any{"-", "-", "-", "-", "-", "-"}
 		}
 		t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...)
 	}
 	return t.end()
+}
+
+// scrubResult calls a member clean only if it has looked since its start.
+func scrubResult(n *hexrv1.Member) string {
+	switch {
+	case len(n.GetDamagedFiles()) > 0:
+		return "damaged"
+	case n.GetScrubbedAt() == nil:
+		return "not yet scrubbed"
+	}
+	return "clean as of " + when(n.GetScrubbedAt())
 }

@@ -24,6 +24,9 @@ func newTokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if replace {
+				warnBeforeLosing(ctx, create, c, args[0])
+			}
 			if t.GetNeedsReplace() {
 				create.PrintErrf("%s is or was a member: to rejoin it with an empty disk, create the token with --replace\n", args[0])
 			}

@@ -5,4 +5,5 @@
 // HEXRD_FAULT_CRASH=POINT[:N] kills the process with SIGKILL when it comes to
 // that point the Nth time (default 1). HEXRD_FAULT_CLOCK names a file with a Go
 // duration by which the clock is off; it is read again at each look.
+// HEXRD_FAULT_SCRUB is a Go duration that replaces the pause before each scrub.
 package fault

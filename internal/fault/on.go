@@ -44,3 +44,11 @@ func Now() time.Time {
 	}
 	return now.Add(off)
 }
+
+// ScrubPause is how long a node waits before its next scrub.
+func ScrubPause(usual time.Duration) time.Duration {
+	if pause, err := time.ParseDuration(os.Getenv("HEXRD_FAULT_SCRUB")); err == nil {
+		return pause
+	}
+	return usual
+}

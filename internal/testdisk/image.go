@@ -8,8 +8,8 @@ import (
 )
 
 // MountImage mounts ext4 at dir until the test ends. Its size is as for truncate(1), and only what is written takes up space.
-// It skips the test if this user cannot mount one.
-func MountImage(t testing.TB, dir, size string) {
+// It returns the file that holds the disk, and skips the test if this user cannot mount one.
+func MountImage(t testing.TB, dir, size string) (image string) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can mount a file system")
@@ -22,7 +22,7 @@ func MountImage(t testing.TB, dir, size string) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	image := filepath.Join(t.TempDir(), "image")
+	image = filepath.Join(t.TempDir(), "image")
 	Run(t, "truncate", "-s", size, image)
 	Run(t, "mkfs.ext4", "-q", "-m", "0", "-N", "4096", "-E", "lazy_journal_init=1", image)
 	if out, err := command("mount", "-o", "loop", image, dir).CombinedOutput(); err != nil {
@@ -32,6 +32,7 @@ func MountImage(t testing.TB, dir, size string) {
 		_ = command("fsfreeze", "-u", dir).Run() // the test may have frozen it
 		Run(t, "umount", "--lazy", dir)
 	})
+	return image
 }
 
 // Run runs a disk tool, and fails the test if the tool fails.

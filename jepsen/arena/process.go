@@ -56,6 +56,7 @@ func (n *Node) launch() error {
 		Program: n.program, Args: args, LogFile: n.LogFile(), Namespace: n.namespace,
 		Env: []string{
 			"SPIFFE_ENDPOINT_SOCKET=" + n.workload.Address(), "HEXRD_FAULT_CLOCK=" + n.clockFile(), "HEXRD_FAULT_CRASH=" + n.crash,
+			"HEXRD_FAULT_SCRUB=1s", // no fault here damages a file, so check.Logs treats any finding as a false alarm
 		},
 	})
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // alarming is what no node may ever log, whatever its disk, network or clock do.
-var alarming = regexp.MustCompile(`panic|goroutine \d+ \[|fatal error|state has diverged|DATA RACE`)
+var alarming = regexp.MustCompile(`panic|goroutine \d+ \[|fatal error|state has diverged|has a damaged file|had bad blocks|DATA RACE`)
 
 var running = regexp.MustCompile(`^goroutine \d+ \[running\]:$`)
 

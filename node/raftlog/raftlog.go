@@ -94,7 +94,7 @@ func Open(dir string, c Config) (*Log, error) {
 		return Open(dir, c)
 	}
 	timer := newWriteTimer(c.Logger, c.OnWrite)
-	sealed := &sealedVotes{votes: votes, keys: c.Keys, halt: c.Halt, timer: timer}
+	sealed := &sealedVotes{votes: votes, path: filepath.Join(dir, votesFile), keys: c.Keys, halt: c.Halt, timer: timer}
 	return &Log{LogStore: newLogCache(sealedLog{disk, c.Keys, c.Halt}), StableStore: sealed, disk: disk, votes: sealed, timer: timer}, nil
 }
 

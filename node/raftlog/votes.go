@@ -96,6 +96,7 @@ func makeBolt(path string) error {
 // never counts as another vote.
 type sealedVotes struct {
 	votes *raftboltdb.BoltStore
+	path  string // of its file
 	keys  *seal.Keyring
 	halt  func(error) // is called when term or vote can't be stored: raft would panic
 	timer *writeTimer

@@ -20,11 +20,7 @@ func openAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.Private
 	file := filepath.Join(dir, AuditKeyName)
 	seed, err := key.LoadSealed(file, auditKeyAD(nodeID))
 	if errors.Is(err, fs.ErrNotExist) {
-		_, auditKey, err := ed25519.GenerateKey(nil)
-		if err != nil {
-			return nil, fmt.Errorf("create audit key: %w", err)
-		}
-		return auditKey, saveAuditKey(dir, key, nodeID, auditKey)
+		return nil, fmt.Errorf("the audit key is missing: %w. The other nodes know this disk by that key: put the file back, or "+node.ComeBack, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open audit key %s: %w. The certificate is for node %s: if the data directory belongs to another node, correct one of them; otherwise "+
@@ -34,6 +30,14 @@ func openAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.Private
 		return nil, fmt.Errorf("audit key %s is damaged", file)
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
+}
+
+func makeAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.PrivateKey, error) {
+	_, auditKey, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, fmt.Errorf("create audit key: %w", err)
+	}
+	return auditKey, saveAuditKey(dir, key, nodeID, auditKey)
 }
 
 func saveAuditKey(dir string, key *seal.NodeKey, nodeID string, auditKey ed25519.PrivateKey) error {

@@ -1,10 +1,13 @@
 package keyring
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"sync"
 
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/uncached"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -30,6 +33,14 @@ func (k *Keys) Install(exported []byte) error {
 		return fmt.Errorf("install keyring: %w", err)
 	}
 	return nil
+}
+
+// Scrub checks that the next start could read the keyring from the disk.
+func (k *Keys) Scrub(ctx context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	_, err := k.file.Open()
+	return errors.Join(err, uncached.Compare(ctx, k.file.path()))
 }
 
 // change makes a change on disk first, and then in memory: nothing is ever sealed with a

@@ -3,6 +3,8 @@ package keyring
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
+	"io/fs"
 
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -13,7 +15,7 @@ type OwnKeys struct {
 	Audit ed25519.PrivateKey
 }
 
-// OpenOwnKeys opens the keys of a node that has a cluster.
+// OpenOwnKeys opens the keys of a node that has a cluster. It fails if one is missing.
 func OpenOwnKeys(ctx context.Context, f NodeKeyFile, unsealers []string, nodeID string) (k OwnKeys, err error) {
 	if k.Node, err = f.Open(ctx, unsealers); err != nil {
 		return OwnKeys{}, err
@@ -25,12 +27,15 @@ func OpenOwnKeys(ctx context.Context, f NodeKeyFile, unsealers []string, nodeID 
 // MakeOwnKeys makes the keys of a new node, or opens them if they exist. The caller has locked the directory, so that no other
 // process makes them too.
 func MakeOwnKeys(ctx context.Context, f NodeKeyFile, unsealers []string, nodeID string) (k OwnKeys, err error) {
+	nodeKey := f.Create
 	if f.Exists() {
-		return OpenOwnKeys(ctx, f, unsealers, nodeID)
+		nodeKey = f.Open
 	}
-	if k.Node, err = f.Create(ctx, unsealers); err != nil {
+	if k.Node, err = nodeKey(ctx, unsealers); err != nil {
 		return OwnKeys{}, err
 	}
-	k.Audit, err = openAuditKey(f.Dir, k.Node, nodeID)
+	if k.Audit, err = openAuditKey(f.Dir, k.Node, nodeID); errors.Is(err, fs.ErrNotExist) { // also after a crash between the two keys
+		k.Audit, err = makeAuditKey(f.Dir, k.Node, nodeID)
+	}
 	return k, err
 }

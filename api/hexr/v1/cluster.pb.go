@@ -236,6 +236,9 @@ type StatusResponse struct {
 	DiskMissingBytes uint64                 `protobuf:"varint,55,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"` // how much more free space the node needs to receive a snapshot as large as its store
 	SlowWrite        *durationpb.Duration   `protobuf:"bytes,56,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                         // how long a recent write to the node's raft log took; unset unless its disk is slow
 	DisksStalled     bool                   `protobuf:"varint,57,opt,name=disks_stalled,json=disksStalled,proto3" json:"disks_stalled,omitempty"`               // reads fail, because the leader's disk or too many others take 3 s for a write
+	DamagedFiles     []string               `protobuf:"bytes,58,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                // up to ten of the node's files in which it has found damage since its start
+	ScrubbedAt       *timestamppb.Timestamp `protobuf:"bytes,59,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                      // when its last complete scrub began; unset: there was none since its start
+	SnapshotsFailing bool                   `protobuf:"varint,60,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`   // its last three snapshots failed
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -441,6 +444,27 @@ func (x *StatusResponse) GetSlowWrite() *durationpb.Duration {
 func (x *StatusResponse) GetDisksStalled() bool {
 	if x != nil {
 		return x.DisksStalled
+	}
+	return false
+}
+
+func (x *StatusResponse) GetDamagedFiles() []string {
+	if x != nil {
+		return x.DamagedFiles
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetScrubbedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ScrubbedAt
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetSnapshotsFailing() bool {
+	if x != nil {
+		return x.SnapshotsFailing
 	}
 	return false
 }
@@ -710,6 +734,9 @@ type Member struct {
 	DiskMissingBytes        uint64                 `protobuf:"varint,44,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"`                      // as in StatusResponse, for the largest store of any member; 0 for nodes up to 0.4.0
 	SlowWrite               *durationpb.Duration   `protobuf:"bytes,45,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                              // as in StatusResponse; unset for nodes up to 0.7.0
 	CutOff                  bool                   `protobuf:"varint,46,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`                                                      // the leader reaches it, but it has reached no other voter for 30 s, so it serves no calls
+	DamagedFiles            []string               `protobuf:"bytes,47,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                                     // as in StatusResponse; unset for nodes up to 0.8.0
+	ScrubbedAt              *timestamppb.Timestamp `protobuf:"bytes,48,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                                           // likewise
+	SnapshotsFailing        bool                   `protobuf:"varint,49,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`                        // likewise
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -838,6 +865,27 @@ func (x *Member) GetSlowWrite() *durationpb.Duration {
 func (x *Member) GetCutOff() bool {
 	if x != nil {
 		return x.CutOff
+	}
+	return false
+}
+
+func (x *Member) GetDamagedFiles() []string {
+	if x != nil {
+		return x.DamagedFiles
+	}
+	return nil
+}
+
+func (x *Member) GetScrubbedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ScrubbedAt
+	}
+	return nil
+}
+
+func (x *Member) GetSnapshotsFailing() bool {
+	if x != nil {
+		return x.SnapshotsFailing
 	}
 	return false
 }
@@ -3436,7 +3484,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\xd7\x06\n" +
+	"\rStatusRequest\"\xe6\a\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3468,7 +3516,11 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x12disk_missing_bytes\x187 \x01(\x04R\x10diskMissingBytes\x128\n" +
 	"\n" +
 	"slow_write\x188 \x01(\v2\x19.google.protobuf.DurationR\tslowWrite\x12#\n" +
-	"\rdisks_stalled\x189 \x01(\bR\fdisksStalled\"\x10\n" +
+	"\rdisks_stalled\x189 \x01(\bR\fdisksStalled\x12#\n" +
+	"\rdamaged_files\x18: \x03(\tR\fdamagedFiles\x12;\n" +
+	"\vscrubbed_at\x18; \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"scrubbedAt\x12+\n" +
+	"\x11snapshots_failing\x18< \x01(\bR\x10snapshotsFailing\"\x10\n" +
 	"\x0eMembersRequest\"\xba\x02\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
@@ -3486,7 +3538,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xb9\x03\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xc8\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3503,7 +3555,11 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x12disk_missing_bytes\x18, \x01(\x04R\x10diskMissingBytes\x128\n" +
 	"\n" +
 	"slow_write\x18- \x01(\v2\x19.google.protobuf.DurationR\tslowWrite\x12\x17\n" +
-	"\acut_off\x18. \x01(\bR\x06cutOff\"X\n" +
+	"\acut_off\x18. \x01(\bR\x06cutOff\x12#\n" +
+	"\rdamaged_files\x18/ \x03(\tR\fdamagedFiles\x12;\n" +
+	"\vscrubbed_at\x180 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"scrubbedAt\x12+\n" +
+	"\x11snapshots_failing\x181 \x01(\bR\x10snapshotsFailing\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -3800,94 +3856,96 @@ var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	62, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
 	62, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
 	63, // 4: hexr.v1.StatusResponse.slow_write:type_name -> google.protobuf.Duration
-	9,  // 5: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	8,  // 6: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
-	7,  // 7: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
-	62, // 8: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
-	63, // 9: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
-	62, // 10: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	63, // 11: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
-	63, // 12: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	62, // 13: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	22, // 14: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	62, // 15: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	62, // 16: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 17: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	61, // 18: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	62, // 19: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
-	35, // 20: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
-	62, // 21: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
-	62, // 22: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	36, // 23: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	36, // 24: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	36, // 25: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	43, // 26: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	62, // 27: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	48, // 28: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	62, // 29: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	62, // 30: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	62, // 31: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	49, // 32: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	48, // 33: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	48, // 34: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	62, // 35: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	62, // 36: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	63, // 37: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
-	0,  // 38: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 39: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 40: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	10, // 41: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	12, // 42: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	14, // 43: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	16, // 44: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	18, // 45: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	20, // 46: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	23, // 47: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	25, // 48: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	27, // 49: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	29, // 50: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	31, // 51: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	33, // 52: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	37, // 53: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	39, // 54: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	41, // 55: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	44, // 56: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	46, // 57: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	50, // 58: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	52, // 59: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	54, // 60: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	56, // 61: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	58, // 62: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
-	2,  // 63: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 64: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 65: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	11, // 66: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	13, // 67: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	15, // 68: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	17, // 69: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	19, // 70: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	21, // 71: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	24, // 72: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	26, // 73: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	28, // 74: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	30, // 75: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	32, // 76: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	34, // 77: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	38, // 78: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	40, // 79: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	42, // 80: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	45, // 81: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	47, // 82: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	51, // 83: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	53, // 84: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	55, // 85: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	57, // 86: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	59, // 87: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
-	63, // [63:88] is the sub-list for method output_type
-	38, // [38:63] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	62, // 5: hexr.v1.StatusResponse.scrubbed_at:type_name -> google.protobuf.Timestamp
+	9,  // 6: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
+	8,  // 7: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
+	7,  // 8: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
+	62, // 9: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
+	63, // 10: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
+	62, // 11: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	63, // 12: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
+	62, // 13: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
+	63, // 14: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	62, // 15: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	22, // 16: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	62, // 17: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	62, // 18: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 19: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	61, // 20: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	62, // 21: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	35, // 22: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	62, // 23: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	62, // 24: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	36, // 25: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	36, // 26: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	36, // 27: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	43, // 28: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	62, // 29: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	48, // 30: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	62, // 31: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	62, // 32: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	62, // 33: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	49, // 34: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	48, // 35: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	48, // 36: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	62, // 37: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	62, // 38: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	63, // 39: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
+	0,  // 40: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 41: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 42: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	10, // 43: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	12, // 44: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	14, // 45: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	16, // 46: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	18, // 47: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	20, // 48: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	23, // 49: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	25, // 50: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	27, // 51: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	29, // 52: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	31, // 53: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	33, // 54: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	37, // 55: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	39, // 56: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	41, // 57: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	44, // 58: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	46, // 59: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	50, // 60: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	52, // 61: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	54, // 62: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	56, // 63: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	58, // 64: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
+	2,  // 65: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 66: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 67: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	11, // 68: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	13, // 69: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	15, // 70: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	17, // 71: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	19, // 72: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	21, // 73: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	24, // 74: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	26, // 75: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	28, // 76: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	30, // 77: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	32, // 78: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	34, // 79: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	38, // 80: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	40, // 81: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	42, // 82: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	45, // 83: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	47, // 84: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	51, // 85: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	53, // 86: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	55, // 87: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	57, // 88: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	59, // 89: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
+	65, // [65:90] is the sub-list for method output_type
+	40, // [40:65] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }

@@ -120,6 +120,32 @@ groups:
           summary: The disk of {{ $labels.instance }} will be full within two weeks.
           description: Every read adds an audit row. Grow the disk, or archive the audit log and set audit_keep. See "Disk size" in docs/plan.md.
 
+      - alert: HexrdNodeDamaged
+        expr: hexrd_damaged == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged file, and may exit at any time."
+          description: Replace its disk before you change any other node. See "A node is damaged" in docs/disaster-recovery.md.
+
+      - alert: HexrdSnapshotsFail
+        expr: hexrd_snapshots_failing == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The snapshots of {{ $labels.instance }} keep failing, so its Raft log keeps growing.
+          description: Read its log. Unless its disk is just full, see "A node is damaged" in docs/disaster-recovery.md.
+
+      - alert: HexrdScrubOld
+        # A restart resets the metric to 0, so this looks back. It skips nodes that are gone, or were first seen in the last three days.
+        expr: |
+          time() - max_over_time(hexrd_last_scrub_seconds[3d]) > 3 * 86400
+            and hexrd_last_scrub_seconds and last_over_time(hexrd_last_scrub_seconds[1d] offset 3d)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has completed no scrub in three days, so damage may go unnoticed."
+          description: Read its log, and check whether it restarts before a scrub can end. See "Scrubs" in docs/monitor.md.
+
       - alert: HexrdNoRoomForSnapshot
         expr: max by (job) (hexrd_store_bytes) + 128 * 2^20 - on (job) group_right hexrd_disk_free_bytes > 0 # with two log segments
         for: 5m

@@ -80,6 +80,7 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 	case verdict.MayStall():
 		found = append(found, "the quorum depends on a voter that is behind, so reads may fail until it catches up")
 	}
+	found = append(found, damageProblems(s, m)...) // before any advice to replace another node
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())
 	}

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// maxNamedFiles bounds a status. The log names all damaged files.
+	maxNamedFiles = 10
+	// failingAfter is how many snapshots must fail in a row before the node reports it. Raft retries every 30 to 60 s.
+	failingAfter = 3
+)
+
+// Integrity is what a node has learned about its own files since it started.
+type Integrity struct {
+	// Damaged names up to ten files in which the scrub, a backup or a snapshot's transfer found damage. A file stays here until a
+	// whole scrub has passed without finding it.
+	Damaged []string
+	// Scrubbed is when the last complete scrub began, or zero if there was none.
+	Scrubbed time.Time
+	// SnapshotsFailing means that the last three snapshots of the store failed, so the raft log keeps growing.
+	SnapshotsFailing bool
+	// CannotSendSnapshot means that a follower needed a snapshot, and live rows in it were unreadable.
+	CannotSendSnapshot bool
+}
+
+// Integrity reads no file.
+func (n *Node) Integrity() Integrity {
+	i := n.findings.report()
+	i.SnapshotsFailing = n.snapshots.failures.Load() >= failingAfter
+	i.CannotSendSnapshot = n.snapshots.unreadable.Load()
+	return i
+}
+
+// findings remembers which of this node's files are damaged. Safe for concurrent use.
+type findings struct {
+	log *slog.Logger
+
+	mu       sync.Mutex
+	lastSeen map[string]time.Time // by file
+	scrubbed time.Time
+}
+
+func newFindings(log *slog.Logger) *findings {
+	return &findings{log: log, lastSeen: map[string]time.Time{}}
+}
+
+// add records a damaged file, and logs it if it is new.
+func (f *findings) add(file string) {
+	f.mu.Lock()
+	_, known := f.lastSeen[file]
+	f.lastSeen[file] = time.Now()
+	f.mu.Unlock()
+	if !known {
+		f.log.Error("this node has a damaged file, and may exit when it needs it; replace this node's disk before any other: "+seeDamagedNode, "file", file)
+	}
+}
+
+// scrubEnded records a complete scrub, and forgets the files that nobody has found damaged since it began.
+func (f *findings) scrubEnded(began time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.scrubbed = began
+	maps.DeleteFunc(f.lastSeen, func(_ string, seen time.Time) bool { return seen.Before(began) })
+}
+
+func (f *findings) report() Integrity {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	files := slices.Sorted(maps.Keys(f.lastSeen))
+	return Integrity{Damaged: files[:min(len(files), maxNamedFiles)], Scrubbed: f.scrubbed}
+}

@@ -1,0 +1,92 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/uncached"
+	"github.com/hexrdev/hexrd/store"
+)
+
+// verifyOutgoing reads all of a checkpoint before it leaves as a snapshot or a backup, and records the store's damaged tables. It
+// passes if all live rows are readable, since the receiver repairs the rest.
+func (n *Node) verifyOutgoing(ctx context.Context, dir string) error {
+	err := store.Verify(ctx, dir, n.cfg.Keys)
+	bad, ok := errors.AsType[*store.TableError](err)
+	if !ok {
+		return err
+	}
+	for _, table := range bad.Tables {
+		if n.store.Uses(table) {
+			n.findings.add(table)
+		}
+	}
+	if bad.Repairable {
+		return nil
+	}
+	return err
+}
+
+// checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help. It cannot help if the
+// store still uses the damaged table. Each snapshot also flushes the store, and a few flushes start the compaction that stops the node.
+func (n *Node) checkBeforeSending(id string) error {
+	err := n.verifyOutgoing(n.tasks.Context(), n.snapshots.content(id))
+	if uncached.Inconclusive(err) {
+		return err
+	}
+	bad, inTables := errors.AsType[*store.TableError](err)
+	inStore := inTables && slices.ContainsFunc(bad.Tables, n.store.Uses)
+	known := n.snapshots.unreadable.Swap(inStore)
+	switch {
+	case err == nil:
+		return nil
+	case !inStore:
+		n.cfg.Logger.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
+		n.tasks.Go(n.replaceSnapshot)
+	case !known:
+		n.cfg.Logger.Error("a follower needs a snapshot, but this node's store is damaged; "+letAnotherLead, "error", err)
+	}
+	return fmt.Errorf("%w: %w", ErrSnapshot, err)
+}
+
+// replaceSnapshot first appends an entry, so that there is something new to take.
+func (n *Node) replaceSnapshot(ctx context.Context) {
+	n.leader.appendEmpty()
+	if err := n.runner.takeSnapshot(ctx); err != nil {
+		n.cfg.Logger.Warn("could not replace a damaged snapshot; waiting for the next snapshot", "error", err)
+	}
+}
+
+// checkReceived verifies the leader's checkpoint, and leaves its bad blocks behind. Leaders up to 0.8.0 verify only the live rows.
+func (s *snapshots) checkReceived(dir string) error {
+	repaired, err := store.Repair(context.Background(), dir, s.keys) // raft gives a sink no context
+	switch {
+	case err != nil:
+		s.log.Error("could not use the leader's snapshot; "+letAnotherLead, "error", err)
+	case len(repaired) > 0:
+		s.log.Warn("the leader's snapshot had bad blocks, so this node copied its live rows into new tables; nothing was lost, "+
+			"but the leader's disk is damaged: "+seeDamagedNode, "tables", repaired)
+	}
+	return err
+}
+
+// scrubNewest checks the meta and the MANIFEST of the newest snapshot, if there is one.
+func (s *snapshots) scrubNewest(ctx context.Context) error {
+	id, err := s.holdNewest()
+	if id == "" {
+		return err
+	}
+	defer s.release(id)
+	files, err := checkpointFiles(s.content(id))
+	for _, f := range files {
+		if strings.HasPrefix(f.name, "MANIFEST-") {
+			err = errors.Join(err, uncached.Compare(ctx, filepath.Join(s.content(id), f.name)))
+		}
+	}
+	_, metaErr := s.meta(id)
+	return errors.Join(err, store.VerifyManifest(s.content(id)), uncached.Compare(ctx, filepath.Join(s.dir, id, metaFile)), metaErr)
+}

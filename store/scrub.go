@@ -1,0 +1,56 @@
+package store
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/hexrdev/hexrd/internal/uncached"
+)
+
+// Scrub checks every block of the tables that are live now, as the disk has them, at no more than rate bytes a second. It calls found
+// with the file name of each damaged one. It holds no lock and pins no table while it reads, and never marks the store as broken.
+// An error means that it did not check all tables.
+func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string)) error {
+	db, tables, err := s.liveTables()
+	if err != nil {
+		return err
+	}
+	for _, table := range tables {
+		content, err := uncached.ReadFile(ctx, filepath.Join(s.cfg.Dir, dbDir, table), rate)
+		if uncached.Inconclusive(err) {
+			return err
+		}
+		if err == nil && checkBlocks(content) == nil {
+			continue
+		}
+		// A table that a compaction has replaced is truncated and removed, also while it is read. After Restore, its name may be reused.
+		current, live, err := s.liveTables()
+		if err != nil {
+			return err
+		}
+		if current == db && slices.Contains(live, table) {
+			found(table)
+		}
+	}
+	return nil
+}
+
+// Uses reports whether the table with this file name is live. A checkpoint also keeps tables that a compaction has since replaced.
+func (s *Store) Uses(table string) bool {
+	_, live, _ := s.liveTables() // a closed store uses none
+	return slices.Contains(live, table)
+}
+
+// liveTables returns db only so that the caller can tell whether Restore has replaced it.
+func (s *Store) liveTables() (db *pebble.DB, tables []string, err error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.db == nil {
+		return nil, nil, ErrClosed
+	}
+	tables, err = tablesOf(s.db)
+	return s.db, tables, err
+}
