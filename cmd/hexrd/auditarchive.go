@@ -35,7 +35,8 @@ encrypted, and only the holders of those keys can read them.
 				if err != nil {
 					return err
 				}
-				return out.one(map[string]any{"rows": made.Size, "origin": made.Origin()}, "the archive has all %d audit rows of %s", made.Size, made.Origin())
+				return out.one(map[string]any{"rows": made.Size, "origin": made.Origin()},
+					"archived the new rows of %s, which now has %d. Earlier rows were not read again: `hexrd audit verify --archive` checks them", made.Origin(), made.Size)
 			})
 		},
 	}

@@ -53,6 +53,9 @@ have signed a row from the last two hours (see --witnessed-after).`,
 			if archived.place != "" {
 				return archived.read(cmd, func(ctx context.Context, whole, trusted *archive.Archive) error {
 					err := v.VerifyArchive(ctx, whole, archived.key)
+					if err == nil {
+						err = whole.VerifyEntries(ctx)
+					}
 					line.Clear()
 					if err != nil {
 						return err

@@ -49,7 +49,7 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 	}
 	c, err := audit.OpenCheckpoint(note, key)
 	if err != nil {
-		return nil, err
+		return nil, inFile(checkpointFile, err)
 	}
 	t, err := readTiles(ctx, f, c.Size)
 	if err != nil {
@@ -99,7 +99,7 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 	}
 	hashes, err := unpackTile(data, stored)
 	if err != nil {
-		return nil, err
+		return nil, inFile(fileName(tileFolder(id.Level), id.Index, stored), err)
 	}
 	t.read.Add(id, hashes[:width])
 	return hashes[:width], nil
@@ -108,14 +108,21 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 // readFile reads a tile or bundle of at least that width, and returns the width that it has. The archiver deletes a
 // partial file once it has written the full one, which begins with the same hashes or rows.
 func readFile(ctx context.Context, f *bucket.Folder, folder string, index uint64, width int) (data []byte, stored int, err error) {
-	data, err = f.Get(ctx, fileName(folder, index, width))
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && width < audit.TileWidth:
-		return readFile(ctx, f, folder, index, audit.TileWidth)
-	case err != nil:
-		return nil, 0, fmt.Errorf("read the archive: %w", err)
+	name := fileName(folder, index, width)
+	data, err = f.Get(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) && width < audit.TileWidth {
+		width = audit.TileWidth
+		data, err = f.Get(ctx, fileName(folder, index, width))
 	}
-	return data, width, nil
+	return data, width, inFile(name, err)
+}
+
+// inFile names the file that an error is about. It returns nil if err is nil.
+func inFile(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the archive's file %s: %w", name, err)
 }
 
 // witnessed verifies the archive's witnessed checkpoint; note is nil if there is none. The log must have signed it, and the
@@ -126,50 +133,52 @@ func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 	}
 	s.Note = note
 	if s.Checkpoint, err = audit.OpenCheckpoint(s.Note, key); err != nil {
-		return s, fmt.Errorf("the archive's file %s: %w", witnessedFile, err)
+		return s, inFile(witnessedFile, err)
 	}
 	if s.Size > t.size {
 		return s, fmt.Errorf("%w: witnesses signed %d rows, but the archive has %d: find out who put an older checkpoint there",
 			audit.ErrMismatch, s.Size, t.size)
 	}
-	root, err := audit.RootAt(s.Size, t)
+	used := &usedTiles{tiles: t}
+	root, err := audit.RootAt(s.Size, used)
 	if err == nil && root != s.Root {
-		err = fmt.Errorf("%w: the history that witnesses signed differs from the archive", audit.ErrMismatch)
+		err = fmt.Errorf("%w: the history that witnesses signed differs from the archive, in one of %s", audit.ErrMismatch, used)
 	}
 	return s, err
 }
 
 // bundle reads the 256 rows of an index. The checkpoint proves them.
 func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
-	id := audit.TileID{Index: index}
-	data, stored, err := readFile(ctx, a.folder, rowBundles, index, id.Width(a.tiles.size))
+	leaves, err := a.tiles.provenLeaves(index, a.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
-	if data, err = openRows(data, a.identities); err != nil {
-		return nil, err
-	}
-	rows, err := unpackBundle(data, stored)
+	b, err := a.tiles.readBundle(ctx, rowBundles, index)
 	if err != nil {
 		return nil, err
 	}
-	rows = rows[:id.Width(a.Size)]
-	leaves, err := a.tiles.Tile(id)
-	if err != nil {
-		return nil, err
+	if b.data, err = openRows(b.data, a.identities); err != nil {
+		return nil, inFile(b.name(), err)
 	}
-	for i, row := range rows {
-		if audit.LeafHash(audit.Entry(row)) != leaves[i] {
-			return nil, fmt.Errorf("%w: row %d of the archive was changed", audit.ErrMismatch, index*audit.TileWidth+uint64(i))
+	return b.verify(leaves)
+}
+
+// VerifyEntries checks the bundles that only other tools and `--from` read.
+func (a *Archive) VerifyEntries(ctx context.Context) error {
+	for index := uint64(0); index*audit.TileWidth < a.Size; index++ {
+		leaves, err := a.tiles.provenLeaves(index, a.Checkpoint)
+		if err != nil {
+			return err
+		}
+		b, err := a.tiles.readBundle(ctx, entryBundles, index)
+		if err != nil {
+			return err
+		}
+		if _, err := b.verify(leaves); err != nil {
+			return err
 		}
 	}
-	// The proof of one leaf is made of all leaves of its tile, so it proves them all.
-	first := index * audit.TileWidth
-	proof, err := audit.InclusionProof(first, a.Size, a.tiles)
-	if err != nil {
-		return nil, err
-	}
-	return rows, audit.VerifyInclusion(first, a.Size, leaves[0], proof, a.Root)
+	return nil
 }
 
 // Prove returns a row with its proof: from what witnesses signed, if that has the row.

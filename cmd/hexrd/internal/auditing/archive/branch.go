@@ -2,11 +2,14 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sort"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,7 +24,7 @@ import (
 // stays unchanged. The common rows are copied from it, because the nodes may have removed them.
 //
 // Afterwards the new folder looks like that of an interrupted run, which Write resumes.
-func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to audit.Checkpoint) error {
+func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to audit.Checkpoint, log *slog.Logger) error {
 	note, err := old.Get(ctx, checkpointFile)
 	if err != nil {
 		return fmt.Errorf("read the --from archive: %w", err)
@@ -41,14 +44,18 @@ func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to aud
 	if err != nil || shared == 0 {
 		return err
 	}
-	if err := copyFiles(ctx, old, f, t, shared); err != nil {
-		return fmt.Errorf("copy the --from archive: %w", err)
-	}
-	root, err := audit.RootAt(shared, t)
-	if err != nil {
+	common := audit.Checkpoint{Cluster: to.Cluster, Size: shared}
+	if common.Root, err = audit.RootAt(shared, t); err != nil { // from the hashes that the cluster has confirmed
 		return err
 	}
-	return f.Put(ctx, progressFile, []byte(audit.Checkpoint{Cluster: to.Cluster, Size: shared, Root: root}.Text()+"\n"))
+	encrypted, err := copyFiles(ctx, t, f, common)
+	if err != nil {
+		return fmt.Errorf("copy the --from archive: %w. Restore a damaged file from its earlier version, or omit --from if the nodes still have all rows", err)
+	}
+	if encrypted > 0 {
+		log.Warn("copied encrypted rows, which the archiver cannot verify; check the new archive with `hexrd audit verify --archive` and a reader's --identity", "bundles", encrypted)
+	}
+	return f.Put(ctx, progressFile, []byte(common.Text()+"\n"))
 }
 
 // sharedRows returns how many leading rows the archive and the cluster have in common, rounded down to whole bundles. It does a
@@ -76,24 +83,39 @@ func sharedRows(ctx context.Context, c *client.Client, t audit.TileReader, most 
 	return uint64(bundles) * audit.TileWidth, failed
 }
 
-// copyFiles copies what an archive of that size has: whole bundles, which may be sealed, and the tree above them.
-func copyFiles(ctx context.Context, old, f *bucket.Folder, t audit.TileReader, size uint64) error {
+// copyFiles copies the whole bundles up to a checkpoint, and the tree above them. It verifies all of them against that checkpoint,
+// except encrypted bundles, which it counts.
+func copyFiles(ctx context.Context, t tiles, f *bucket.Folder, common audit.Checkpoint) (encrypted uint64, err error) {
 	all, within := errgroup.WithContext(ctx)
 	all.SetLimit(writers)
-	copyFile := func(name string) error {
-		data, err := old.Get(within, name)
+	var unverified atomic.Uint64
+	copyBundles := func(index uint64) error {
+		leaves, err := t.provenLeaves(index, common)
 		if err != nil {
 			return err
 		}
-		return f.Put(within, name, data)
-	}
-	for index := range size / audit.TileWidth {
 		for _, folder := range []string{rowBundles, entryBundles} {
-			all.Go(func() error { return copyFile(fileName(folder, index, audit.TileWidth)) })
+			b, err := t.readBundle(within, folder, index)
+			if err != nil {
+				return err
+			}
+			if folder == rowBundles && bytes.HasPrefix(b.data, sealedPrefix) {
+				unverified.Add(1)
+			} else if _, err := b.verify(leaves); err != nil {
+				return err
+			}
+			if err := f.Put(within, b.name(), b.data); err != nil {
+				return err
+			}
 		}
+		return nil
+	}
+	size := common.Size
+	for index := uint64(0); index < size/audit.TileWidth && within.Err() == nil; index++ {
+		all.Go(func() error { return copyBundles(index) })
 	}
 	for level := uint(0); size>>(8*level) > 0; level++ {
-		for id := (audit.TileID{Level: level}); id.Width(size) > 0; id.Index++ {
+		for id := (audit.TileID{Level: level}); id.Width(size) > 0 && within.Err() == nil; id.Index++ {
 			all.Go(func() error {
 				hashes, err := t.Tile(id)
 				if err != nil {
@@ -104,5 +126,6 @@ func copyFiles(ctx context.Context, old, f *bucket.Folder, t audit.TileReader, s
 			})
 		}
 	}
-	return all.Wait()
+	err = cmp.Or(all.Wait(), ctx.Err())
+	return unverified.Load(), err
 }

@@ -74,7 +74,7 @@ func unpackBundle(data []byte, width int) ([][]byte, error) {
 		items, data = append(items, data[2:2+n]), data[2+n:]
 	}
 	if len(data) != 0 || len(items) != width {
-		return nil, errors.New("the archive is damaged: a bundle's length does not match its name")
+		return nil, errors.New("it is damaged: a bundle's length does not match its name")
 	}
 	return items, nil
 }

@@ -62,7 +62,7 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 		w.readers, err = readersOf(ctx, f, from.Size, o)
 	}
 	if err == nil && from.Size == 0 && o.From != nil {
-		if err = branch(ctx, c, o.From, f, to); err == nil {
+		if err = branch(ctx, c, o.From, f, to, o.Log); err == nil {
 			from, err = position(ctx, f)
 		}
 	}
@@ -89,7 +89,7 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 	}
 	err = c.AuditArchived(ctx, []byte(signed.GetCheckpoint()))
 	if err := w.tidy(ctx); err != nil && ctx.Err() == nil {
-		o.Log.Warn("the archive is complete, but leftover files may take up space; check that the archiver may list and delete files", "error", err)
+		o.Log.Warn("the new rows are archived, but leftover files may take up space; check that the archiver may list and delete files", "error", err)
 	}
 	if err != nil {
 		return to, fmt.Errorf("the archive was written, but could not be recorded in the cluster: %w", err)
@@ -110,7 +110,7 @@ func position(ctx context.Context, f *bucket.Folder) (furthest audit.Checkpoint,
 		}
 		c, err := audit.ReadCheckpoint(text)
 		if err != nil {
-			return furthest, fmt.Errorf("the archive's file %s: %w", name, err)
+			return furthest, inFile(name, err)
 		}
 		if c.Size > furthest.Size {
 			furthest = c
