@@ -52,11 +52,12 @@ func (a *auditService) Query(ctx context.Context, req *hexrv1.QueryRequest) (*he
 	if err != nil {
 		return nil, err
 	}
-	q.Caller, q.TrustDomain, q.Tenant = r.GetAuditGrant().GetCaller(), a.replica.trustDomain, r.GetAuditGrant().GetTenant()
+	if q, err = a.restrict(q, c, r.GetAuditGrant()); err != nil {
+		return nil, err
+	}
 	if cursor == "" {
 		q.Size = r.GetAuditGrant().GetSize()
 	}
-	q.HideCanaries = c.caller.Class == fsm.ClassAgent // which also keeps the store from using postings that others share
 	q.Limit, q.ScanMax = pageSize(req.GetPageSize()), int(a.replica.settings().GetAuditScanMax())
 	page, err := a.readRows(ctx, q)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -45,13 +44,16 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 		from = min(from, st.SharedRows(req.GetEpoch()))
 	}
 	store, c := a.replica.Store(), callOf(ctx)
+	q, err := a.restrict(audit.Query{Limit: tailPage, ScanMax: 64 * tailPage}, c, r.GetAuditGrant())
+	if err != nil {
+		return err
+	}
 	wait := newStreamWait(a.replica, c, a.stopping)
 	defer wait.stop()
 	for first := true; ; first = false {
 		added, changed := store.RowsAdded(), store.Changed()
-		page, err := a.readRows(ctx, audit.Query{
-			Caller: r.GetAuditGrant().GetCaller(), TrustDomain: a.replica.trustDomain, Tenant: r.GetAuditGrant().GetTenant(), From: from, Size: store.State().Size, Limit: tailPage, ScanMax: 64 * tailPage,
-		})
+		q.From, q.Size = from, store.State().Size
+		page, err := a.readRows(ctx, q)
 		if err != nil {
 			return err
 		}
@@ -64,7 +66,7 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 		}
 		// The first page goes out even if it is empty, so that the client knows where to go on if this node ends.
 		if from = max(from, page.Next); first || len(page.Rows) > 0 {
-			rows, err := hexrv1.ShowRows(page.Rows, c.caller.Class == fsm.ClassAgent)
+			rows, err := hexrv1.ShowRows(page.Rows, q.HideCanaries)
 			if err != nil {
 				return err
 			}
