@@ -8,6 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/settings"
 )
@@ -36,9 +37,17 @@ func (c *clusterService) Init(ctx context.Context, req *hexrv1.InitRequest) (*he
 	return &hexrv1.InitResponse{}, OutcomeError(r)
 }
 
-// Status is answered without the log, so that it also works without a quorum.
-func (c *clusterService) Status(context.Context, *hexrv1.StatusRequest) (*hexrv1.StatusResponse, error) {
-	return c.replica.Status(), nil
+// Status is answered without the log, so that it also works without a quorum. Only operators learn how many rules and blocks there
+// are: an agent must not find out that canaries have stopped blocking.
+func (c *clusterService) Status(ctx context.Context, _ *hexrv1.StatusRequest) (*hexrv1.StatusResponse, error) {
+	const also = "; also, "
+	status := c.replica.Status()
+	if callOf(ctx).caller.Class == fsm.ClassOperator {
+		for _, warning := range capacityWarnings(c.replica.state()) {
+			status.Warning = strings.TrimPrefix(status.GetWarning()+also+warning, also)
+		}
+	}
+	return status, nil
 }
 
 // Members is answered without the log, too.
