@@ -135,11 +135,18 @@ type secretView struct {
 	*hexrv1.SecretInfo
 	Versions   []*hexrv1.VersionInfo // the newest first
 	Uses       []*hexrv1.AuditRow    // the newest first
+	Searched   searched              // for Uses
 	Copies     []*hexrv1.SecretInfo  // in narrower scopes
 	CopiesErr  error
 	MayWrite   bool
 	MaySeeUses bool
 	Done       string // what the viewer just did
+}
+
+// searched is the part of the audit log that a page has looked at. On a busy cluster, that is only seconds.
+type searched struct {
+	First, Last *hexrv1.AuditRow // nil: the feed has no rows
+	Err         error            // why newer ones are missing
 }
 
 // Earlier returns the versions to offer for a rollback.
@@ -181,7 +188,11 @@ func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 	}
 	slices.Reverse(view.Versions)
 	view.Copies, view.CopiesErr = v.copies(ctx, info)
-	rows, _ := current.feed.newest()
+	rows, err := current.feed.newest()
+	view.Searched.Err = err
+	if len(rows) > 0 {
+		view.Searched.First, view.Searched.Last = rows[0], rows[len(rows)-1]
+	}
 	for i := len(rows) - 1; i >= 0 && len(view.Uses) < maxUses; i-- {
 		if rows[i].GetPath() == info.GetPath() && rows[i].GetScope() == info.GetScope() && !current.isOwn(rows[i]) {
 			view.Uses = append(view.Uses, rows[i])
