@@ -30,12 +30,14 @@ func newBlockCommand() *cobra.Command {
 				return err
 			}
 			err = o.one(map[string]string{"subject": subject}, "blocked %s%s", subject, doubtName(ctx, o, c, subject))
+			warnOfUnblockedClasses(cmd, subject)
 			if !o.json {
 				cmd.PrintErrf("If a key was lost, unblocking would make it work again. Revoke it first: `hexrd block %s --issued-before now`\n", subject)
 			}
 			return err
 		})
-	cmd.Long = `Deny all calls from SUBJECT, until ` + "`hexrd unblock`" + `. An agent or a tenant stands for all its processes.
+	cmd.Long = `Deny all calls from SUBJECT, until ` + "`hexrd unblock`" + `. An agent stands for all its roles. A tenant
+stands for its agents, but not for its provisioners, auditors or brokers.
 SUBJECT is ` + subjectUsage + `.
 
 --issued-before revokes only the certificates and tokens that were issued before a time, and
@@ -60,12 +62,20 @@ func revoke(ctx context.Context, cmd *cobra.Command, c *client.Client, subject, 
 	o, text := outputOf(cmd), issueTimeText(before.AsTime())
 	err = o.one(map[string]string{"subject": subject, "issued_before": text},
 		"revoked the credentials of %s issued before %s%s", subject, text, doubtName(ctx, o, c, subject))
+	warnOfUnblockedClasses(cmd, subject)
 	cmd.PrintErrf("A plain renewal would sign a lost key again. If it came from `hexrd cert` and you have not replaced it yet, "+
 		"do that first: `hexrd cert renew --new-key %s`\n", subject)
 	if strings.HasPrefix(hexrv1.SplitID(subject).Path, "/hexr/keysync/") {
 		cmd.PrintErrln("Its holder could have forged logins. To end those, run `hexrd oidc remove` for each synced issuer, and add it again.")
 	}
 	return err
+}
+
+// warnOfUnblockedClasses says whom agent/TENANT leaves out, since it reads as if it closed the tenant.
+func warnOfUnblockedClasses(cmd *cobra.Command, subject string) {
+	if tenant, ok := strings.CutPrefix(subject, "agent/"); ok && !strings.Contains(tenant, "/") {
+		cmd.PrintErrf("This covers only the agents of %s, not its provisioners, auditors or brokers. Block each of those by its own ID.\n", tenant)
+	}
 }
 
 func issueTimeText(t time.Time) string { return t.UTC().Format(issuetime.Layout) }

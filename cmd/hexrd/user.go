@@ -129,7 +129,10 @@ func listUsers(ctx context.Context, o output, c *client.Client, _ []string) erro
 
 func newUserRemoveCommand() *cobra.Command {
 	var u userFlags
-	return u.addTo(clientCommand("remove PERSON", "Remove a person, or only the given classes; access ends within seconds", cobra.ExactArgs(1), u.remove))
+	cmd := u.addTo(clientCommand("remove PERSON", "Remove a person, or only the given classes; access ends within seconds", cobra.ExactArgs(1), u.remove))
+	cmd.Long = `Remove a person, or only the given classes. Their own access ends within seconds, but the identity
+rules, people and join tokens that they added still work. The audit log lists those.`
+	return cmd
 }
 
 func (u *userFlags) remove(ctx context.Context, o output, c *client.Client, args []string) error {
