@@ -74,6 +74,8 @@ func listOp(c *call, req *hexrv1.ListRequest) (*fsmpb.List, error) {
 		op.Scope = fsm.Scope{TrustDomain: c.caller.TrustDomain, Tenant: c.caller.Tenant}.String()
 	case req.GetOverdue() && noTenant:
 		op.AllOverdue = true
+	case req.GetOverdue() && req.GetScope() == "" && c.caller.Class == fsm.ClassProvisioner:
+		err = invalid("scope: name one, or search the whole tenant with `hexrd list --overdue --all-scopes`")
 	default:
 		op.Scope, err = readScope(c, req.GetScope())
 	}

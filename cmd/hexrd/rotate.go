@@ -41,7 +41,8 @@ That interrupts the rotation, as do the signals HUP, INT, TERM and KILL. After -
 an agent's next rotation with --bytes or --length tests the staged value again and continues
 with it. Any other rotation replaces it, because provisioners cannot read values.
 
-With --every, the command only sets the rotation interval; see "hexrd list --overdue".`,
+With --every, the command only sets the rotation interval. "hexrd list --overdue" shows an agent's
+overdue secrets; a provisioner adds --all-scopes.`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)

@@ -99,7 +99,7 @@ def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
 @pytest.mark.long
 def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
     shown = commands("docs/keys.md")
-    first = next(i for i, command in enumerate(shown) if "--all-scopes" in command)
+    first = next(i for i, command in enumerate(shown) if "--all-scopes" in command and "--overdue" not in command)
     copies, users, *replace = shown[first:]
     call = """hexrd run -- sh -c 'curl -fsS -d {} -H "Authorization: Bearer $OPENAI_API_KEY" $OPENAI_BASE_URL/chat/completions'"""
     call_from_both = f"cd shop; {call}; cd ../blog; {call}"
