@@ -23,6 +23,7 @@ func TestOverdueListSaysWhereItLooked(t *testing.T) {
 		}
 	}
 	provisioner.want(provisioner.want("hexrd list --overdue", exit.Failed, "hexrd list [^`]+"), 0, onlyRow)
+	provisioner.want(provisioner.want("hexrd status", 0, "hexrd list --overdue --[^`]+"), 0, onlyRow)
 	operator.want("hexrd list --overdue", 0, onlyRow)
 	agent.want("hexrd list --overdue", 0, onlyRow)
 	agent.want("hexrd list --overdue --tenant acme 2>&1 >out", 0, "^$")

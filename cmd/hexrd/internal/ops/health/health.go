@@ -109,7 +109,8 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 		found = append(found, backupProblems(s, m.GetBackupReports())...)
 	}
 	if n := s.GetRotationsOverdue(); n > 0 {
-		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
+		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` shows an operator all of them, and an agent its own. "+
+			"A provisioner runs `hexrd list --overdue --all-scopes`", n))
 	}
 	return append(found, issuerProblems(more.Issuers)...)
 }
