@@ -202,3 +202,27 @@ tests:
       - eval_time: 6m
         expr: 'count by (job) (ALERTS{alertname=~"HexrdCalls.*", alertstate="firing"})'
         exp_samples: [{labels: '{job="stalled"}', value: 2}]
+  - name: damage and failing snapshots
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_damaged{instance="damaged"}', values: 0x8 1x2}
+      - {series: 'hexrd_damaged{instance="clean"}', values: 0x10}
+      - {series: 'hexrd_snapshots_failing{instance="failing"}', values: 1x10}
+      - {series: 'hexrd_snapshots_failing{instance="recovered"}', values: 1x7 0x3}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: 'count by (instance) (ALERTS{alertname=~"HexrdNodeDamaged|HexrdSnapshotsFail", alertstate="firing"})'
+        exp_samples: [{labels: '{instance="damaged"}', value: 1}, {labels: '{instance="failing"}', value: 1}]
+  - name: a node without a scrub in three days alerts, but one that is new, gone or has just restarted does not
+    interval: 4m
+    input_series:
+      - {series: 'hexrd_last_scrub_seconds{instance="never"}', values: 0x1100}
+      - {series: 'hexrd_last_scrub_seconds{instance="stuck"}', values: 60x1100}
+      - {series: 'hexrd_last_scrub_seconds{instance="restarted"}', values: 0+240x1000 0x100}
+      - {series: 'hexrd_last_scrub_seconds{instance="new"}', values: _x1000 0x100}
+      - {series: 'hexrd_last_scrub_seconds{instance="gone"}', values: 60x500}
+    promql_expr_test:
+      - {eval_time: 71h, expr: 'ALERTS{alertname="HexrdScrubOld"}'}
+      - eval_time: 73h
+        expr: 'count by (instance) (ALERTS{alertname="HexrdScrubOld", alertstate="firing"})'
+        exp_samples: [{labels: '{instance="never"}', value: 1}, {labels: '{instance="stuck"}', value: 1}]
