@@ -19,7 +19,7 @@ import (
 )
 
 // step is the size of each read. Direct I/O needs a buffer that is aligned to the disk's blocks, and Go aligns one this large to a page.
-const step = 1 << 20
+const step = 256 << 10
 
 // Unlimited is the rate of a read that never pauses.
 const Unlimited = 1 << 62
