@@ -193,7 +193,7 @@ func TestBackupWithABadBlock(t *testing.T) {
 func leaderWith(t *testing.T, where testcluster.Damage) rotting {
 	r := startRotting(t, 3, scrubNever, oftenSnapshots...)
 	r.damage("n1", where)
-	r.snapshot("n1")
+	r.snapshot()
 	r.lead("n1")
 	return r
 }
@@ -235,8 +235,8 @@ func TestSnapshotWithADamagedManifest(t *testing.T) {
 	r := startRotting(t, 3, scrubNever, oftenSnapshots...)
 	r.lead("n1")
 	signalNodes(t, r.c, "TERM", "n3")
-	r.snapshot("n1")
-	r.snapshot("n1")
+	r.snapshot()
+	r.snapshot()
 	leader := r.said("n1")
 	testdisk.FlipBit(t, r.newest("n1", "snapshots/*[0-9]/checkpoint/MANIFEST-*"), -20)
 	startNodes(t, r.c, "n3")

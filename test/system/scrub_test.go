@@ -85,11 +85,11 @@ func (r rotting) shows(line string) {
 	})
 }
 
-func (r rotting) hasMetric(id, line string) {
+func (r rotting) hasMetric(line string) {
 	r.t.Helper()
-	metrics, err := unixsocket.Get(r.t.Context(), r.admin(id), "/metrics")
+	metrics, err := unixsocket.Get(r.t.Context(), r.admin("n1"), "/metrics")
 	if err != nil || !regexp.MustCompile("(?m)^"+line+"$").Match(metrics) {
-		r.t.Errorf("%s lacks the metric %s: %v", id, line, err)
+		r.t.Errorf("n1 lacks the metric %s: %v", line, err)
 	}
 }
 
@@ -106,9 +106,10 @@ func (r rotting) newest(id, pattern string) string {
 	return ""
 }
 
-// snapshot writes until a node has taken a new snapshot, and the next one is more than ten entries away. It needs oftenSnapshots.
-func (r rotting) snapshot(id string) {
+// snapshot writes until n1 has taken a new snapshot, and the next one is more than ten entries away. It needs oftenSnapshots.
+func (r rotting) snapshot() {
 	r.t.Helper()
+	const id = "n1"
 	node := r.c.Client(onCall, memberAddress(r.t, r.c, id))
 	position := func() (snapshot, last uint64) {
 		_, _ = fmt.Sscanf(filepath.Base(r.newest(id, "snapshots/*[0-9]")), "%d-", &snapshot)
@@ -135,19 +136,19 @@ func (r rotting) snapshot(id string) {
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	r := startRotting(t, 1, scrubOften, oftenSnapshots...)
-	r.snapshot("n1")
+	r.snapshot()
 	table := r.damage("n1", testcluster.InColdRows)
 	r.shows("WARNING +n1 is damaged \\(" + table + "\\)")
 	r.shows("n1 .* damaged$")
 	r.cli.says("acme/bot", 0, "n1 is damaged", "status")
-	r.hasMetric("n1", "hexrd_damaged 1")
+	r.hasMetric("hexrd_damaged 1")
 	r.reads("busy")
 	content, err := os.ReadFile(r.newest("n1", "store/db/"+table))
 	r.must(err)
 	testdisk.FlipBit(t, r.newest("n1", "store/db/"+table), int64(bytes.Index(content, []byte("biller 100."))))
 	r.shows(`n1 .* clean as of \d{4}-`)
 
-	r.snapshot("n1")
+	r.snapshot()
 	for _, f := range []struct {
 		file, reported string
 		offset         int64
@@ -165,8 +166,8 @@ func TestScrub(t *testing.T) {
 		r.shows("n1 .* clean as of")
 	}
 	r.reads("busy")
-	r.hasMetric("n1", "hexrd_damaged 0")
-	r.hasMetric("n1", `hexrd_last_scrub_seconds [\d.]+e\+09`)
+	r.hasMetric("hexrd_damaged 0")
+	r.hasMetric(`hexrd_last_scrub_seconds [\d.]+e\+09`)
 }
 
 // TestSnapshotsKeepFailing damages the live MANIFEST, which each snapshot copies.
@@ -175,14 +176,14 @@ func TestSnapshotsKeepFailing(t *testing.T) {
 	t.Parallel()
 	r := startRotting(t, 1, scrubNever, oftenSnapshots...)
 	r.shows("n1 .* not yet scrubbed$")
-	r.hasMetric("n1", "hexrd_last_scrub_seconds 0")
+	r.hasMetric("hexrd_last_scrub_seconds 0")
 	manifest := r.newest("n1", "store/db/MANIFEST-*")
 	testdisk.FlipBit(t, manifest, 20)
 	for range 25 {
 		r.put("busy")
 	}
 	r.shows("WARNING +the snapshots of n1 keep failing")
-	r.hasMetric("n1", "hexrd_snapshots_failing 1")
+	r.hasMetric("hexrd_snapshots_failing 1")
 	testdisk.FlipBit(t, manifest, 20)
 	testcluster.Until(t, "the warning to end", func() bool { return !memberOf(t, r.op, "n1").GetSnapshotsFailing() })
 }
@@ -192,15 +193,16 @@ func TestMissingFiles(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	r := startRotting(t, 1, scrubNever, oftenSnapshots...)
-	r.snapshot("n1")
+	r.snapshot()
 	signalNodes(t, r.c, "TERM", "n1")
 	for _, pattern := range []string{"audit-key", "store/db/MANIFEST-*", "snapshots/*[0-9]/meta", "snapshots/*[0-9]/checkpoint/MANIFEST-*"} {
 		file, aside := r.newest("n1", pattern), filepath.Join(r.dir, "aside")
 		r.must(os.Rename(file, aside))
-		out := r.cli.run("/hexr/node/n1", exitFailed, append([]string{"start"}, r.nodeFlags("n1")...)...).stderr
-		if !strings.Contains(out, filepath.Base(file)) || !strings.Contains(out, "move the data directory away") {
-			t.Errorf("without %s: %s", pattern, out)
+		r.refuses("n1", filepath.Base(file), "move the data directory away")
+		if t.Failed() {
+			return
 		}
+		r.cli.run("/hexr/node/n1", exitFailed, append([]string{"start"}, r.nodeFlags("n1")...)...)
 		if _, err := os.Stat(file); err == nil {
 			t.Errorf("the node made a new %s", pattern)
 		}
