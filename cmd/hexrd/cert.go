@@ -160,12 +160,21 @@ To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 			if err != nil {
 				return err
 			}
+			warnOfMissingUnsealers(cmd, ca, issued[0])
 			return showCertificates(cmd, issued)
 		}),
 	}
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "a node's HOST[:PORT], then any further host names (default: its ID)")
 	cmd.Flags().StringVar(&name, "name", "", "name of the new directory (default: derived from the identity)")
 	return cmd
+}
+
+// warnOfMissingUnsealers only prints the line. Users' scripts append it, and a node refuses a file that has it twice.
+func warnOfMissingUnsealers(cmd *cobra.Command, ca *certdir.CA, c certdir.Certificate) {
+	if peer, missing := ca.MissingUnsealers(c); len(missing) > 0 {
+		cmd.PrintErrf("warning: %s names no unsealer, so this node would use a key file. To unseal it like %s, add this line before you install it:\n%s\n",
+			c.ConfigFile(), peer, missing.Line())
+	}
 }
 
 func newCertListCommand(f *certFlags) *cobra.Command {

@@ -167,7 +167,7 @@ def test_an_agent_outlasts_an_outage(sh: Shell) -> None:
 
 
 def test_a_fourth_node_and_no_keys_left(sh):
-    follow(sh, "Add a node")
+    assert sh("grep ^unseal node1/hexrd.yaml") in follow(sh, "Add a node")  # the warning
     sh.wait_for("hexrd status | grep 'more of 4'")
     assert "WARNING" not in sh("hexrd status")
     assert sh("ls */key.pem; find machines/*/root -type f") == "admin/key.pem\n"

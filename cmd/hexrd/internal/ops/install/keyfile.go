@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
 const defaultKeyFile = nodeDir + "/wrapper.key"
@@ -24,7 +24,7 @@ func (p *plan) hasKeyFile() bool {
 		return true
 	}
 	names := p.configuredUnsealers()
-	return len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "file:") })
+	return len(names) == 0 || slices.ContainsFunc(names, certdir.IsKeyFile)
 }
 
 func (p *plan) configuredUnsealers() []string {
@@ -32,15 +32,4 @@ func (p *plan) configuredUnsealers() []string {
 		return strings.Split(list, ",")
 	}
 	return parseNodeConfig([]byte(p.textOf(path.Join(nodeDir, configFile)))).Unseal
-}
-
-// nameList is a YAML sequence, or one comma-separated value.
-type nameList []string
-
-func (l *nameList) UnmarshalYAML(node *yaml.Node) error {
-	if node.Kind == yaml.ScalarNode {
-		*l = strings.Split(node.Value, ",")
-		return nil
-	}
-	return node.Decode((*[]string)(l))
 }

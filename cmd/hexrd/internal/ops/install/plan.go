@@ -174,7 +174,7 @@ func (p *plan) exists(name string) bool {
 type nodeConfig struct {
 	Cert   string
 	Join   []string
-	Unseal nameList
+	Unseal certdir.Unsealers
 }
 
 // parseNodeConfig leaves out what it can't read: the node reports such errors.
