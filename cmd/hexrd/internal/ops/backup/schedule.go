@@ -26,11 +26,13 @@ type Schedule struct {
 	Keep  int // how many of this cluster's backups stay
 	Dial  func(context.Context) (*client.Client, error)
 	Log   *slog.Logger
+
+	latest time.Time // of the backup that it last made or found; zero if it does not know
 }
 
 // Run goes on until ctx ends. It tries again after every failure, and after a restart it goes on with the backups
 // that it finds.
-func (s Schedule) Run(ctx context.Context) {
+func (s *Schedule) Run(ctx context.Context) {
 	retry := firstPause
 	for {
 		next, err := s.backUp(ctx)
@@ -53,7 +55,7 @@ func (s Schedule) Run(ctx context.Context) {
 }
 
 // report is for `hexrd status`. If it fails, as it does with older nodes, the age of the newest backup still causes a warning.
-func (s Schedule) report(ctx context.Context, failing bool) {
+func (s *Schedule) report(ctx context.Context, failing bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	if c, err := s.Dial(ctx); err == nil {
@@ -62,7 +64,7 @@ func (s Schedule) report(ctx context.Context, failing bool) {
 }
 
 // backUp makes a backup if one is due, and returns when the next one is. It connects each time, so that it retries a failed connection like any other failure.
-func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
+func (s *Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
 	defer cancel()
 	f, err := bucket.OpenFolder(ctx, s.Where)
@@ -81,13 +83,18 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	}
 	owner := ownerOf(status.GetClusterId(), status.GetEpoch())
 	newest, err := owner.newest(ctx, f, time.Now().Add(s.Every)) // a clock that was wrong once must not stop the backups
-	if err != nil || time.Since(newest) < s.Every {
-		return newest.Add(s.Every), err
+	if err != nil {
+		return next, err
+	}
+	if time.Since(newest) < s.Every {
+		s.skipFor(newest)
+		return newest.Add(s.Every), nil
 	}
 	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
 	// backup old at once, and new ones would push out the whole history within seconds.
 	next = time.Now().Add(s.Every)
 	made, err := Create(ctx, c, f, "", nil)
+	s.latest = made.Time // also after a failure, since an upload may have arrived without an answer
 	if err != nil {
 		return next, err
 	}
@@ -96,4 +103,14 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 		s.Log.Error("could not delete old backups; will retry after the next backup", "error", err)
 	}
 	return next, nil
+}
+
+// skipFor warns if the backup that postpones the next one comes from another process. Beside an hourly schedule, a daily one
+// never has its turn.
+func (s *Schedule) skipFor(found time.Time) {
+	if !s.latest.IsZero() && found.After(s.latest) {
+		s.Log.Warn("skipped a backup because another process stored one in this folder; if that is a second schedule, " +
+			"it also deletes this one's backups: give each schedule its own folder")
+	}
+	s.latest = found
 }
