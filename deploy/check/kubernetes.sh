@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the chart with each file of values/ into a Kubernetes API of its own, which checks every object as a cluster's
-# does. No pod runs: there are no machines. BIN has kube-apiserver, etcd, kubectl and helm.
+# does. No pod runs: there are no machines. BIN has Kubernetes's servers, etcd, kubectl and helm.
 set -eu
 cd "$(dirname "$0")"
 PATH=$BIN:$PATH
@@ -36,6 +36,8 @@ kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
 kubectl apply --server-side --warnings-as-errors --dry-run=server --recursive -f ../kubernetes
 ./values.sh
 ./platforms.sh
+git -C ../.. archive be20b319 deploy/helm | tar -x -C "$dir" # 0.5.0
+./zones.sh "$dir/deploy/helm/hexrd"
 # A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
@@ -44,13 +46,12 @@ eval "$(grep 'kubectl patch clusterspiffeid' ../../docs/identities.md)"
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'provisioners={acme}' >/dev/null
 [ "$(kubectl get clusterspiffeid/hexrd-node --output 'jsonpath={.spec.federatesWith[0]}')" = partner.example ]
 helm uninstall hexrd --namespace first
-# A release of 0.5.0 upgrades with its values, which lack the newer keys. That restarts no pod.
-git -C ../.. archive be20b319 deploy/helm | tar -x -C "$dir"
+# A release of 0.5.0 upgrades with its values, which lack the newer keys. Its pods change only by the nodes' spreading over zones.
 helm install hexrd "$dir/deploy/helm/hexrd" --namespace first -f values/cloud.yaml --set example=true,stray=1 >/dev/null
 pods() { kubectl get statefulsets,deployments --namespace first --output 'jsonpath={..template}'; }
 before=$(pods)
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values | grep 'unknown values: "stray"'
-[ "$(pods)" = "$before" ]
+[ "$(pods | sed 's/"topologySpreadConstraints":[^]]*],//')" = "$before" ]
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'roles={acme/crew/writer},provisioners={acme},metrics.prometheusRule=true' >/dev/null
 kubectl get prometheusrule/hexrd --namespace first --output 'jsonpath={.spec}' >"$dir/rules.json"
 promtool check rules "$dir/rules.json" | grep " $(grep -c -e '- alert:' ../prometheus/alerts.yaml) rules"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the guide's advice for EKS, GKE and OpenShift, in the Kubernetes API of kubernetes.sh.
+# Checks the guide's advice for EKS, GKE, AKS and OpenShift, in the Kubernetes API of kubernetes.sh.
 set -eu
 cd "$(dirname "$0")"
 
@@ -25,6 +25,12 @@ needs eks storage.class=gp2
 needs gke storage.keySize=4Gi
 needs openshift platformUser=true
 kubectl delete -f platforms.yaml
+
+# On AKS, the label must reach every pod that calls a KMS or a bucket.
+eval "aks=($(grep '^| AKS' ../README.md | cut -d '`' -f 2))"
+labelled=$(helm template hexrd ../helm/hexrd -f values/platform.yaml "${aks[@]}" | kubectl create --dry-run=server -f - \
+	--output 'jsonpath={.spec.template.metadata.labels.azure\.workload\.identity/use} {.metadata.name}{"\n"}' | sed -n 's/^true //p' | sort | xargs)
+[ "$labelled" = 'hexrd hexrd-auditor hexrd-backup' ] || { echo "FAIL: the label for AKS reaches: $labelled"; exit 1; }
 
 # No upgrade can change the claims, but the guide's commands make way for another install.
 chart() { helm "$1" hexrd ../helm/hexrd --namespace hexrd "${@:2}" >/dev/null; }

@@ -71,7 +71,7 @@ archiveReaders: []
 # Runs what has witnesses sign the audit. Who they are is a setting of the cluster (docs/audit.md).
 witness: false
 
-# No two nodes share one of these. "" lets them, for a cluster of one machine.
+# No two nodes share one of these. "" lets them, for a cluster of one machine. Nodes always prefer different zones.
 spread: kubernetes.io/hostname
 
 # What a node gets. It needs up to 500 MiB, plus 100 KiB for each connection beyond 2,000. The limit covers the default of 6,000.

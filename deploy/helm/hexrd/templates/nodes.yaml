@@ -32,6 +32,11 @@ spec:
           - topologyKey: {{ . }}
             labelSelector: {matchLabels: *node}
       {{- end }}
+      topologySpreadConstraints: # each pod's own Service turns off the scheduler's default spreading
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway # a cluster may have no zones, and a volume cannot leave its own
+        labelSelector: {matchLabels: *node}
       containers:
       - name: hexrd
         image: {{ .Values.image }}

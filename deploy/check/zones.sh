@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# Usage: zones.sh OLD-CHART. Has Kubernetes's own scheduler and controllers place the nodes, in the API of kubernetes.sh.
+# Machines and volumes are only objects, so no pod starts. OLD-CHART is a release that does not spread its nodes over zones.
+set -euo pipefail
+cd "$(dirname "$0")"
+old=$1 new=../helm/hexrd log=$(mktemp)
+trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm "$log"' EXIT
+
+die() { echo "FAIL: $*"; tail "$log"; kubectl -n hexrd get pods,pvc -o wide; exit 1; }
+chart() { helm "$1" hexrd "$2" -n hexrd --set init=false,storage.class=zonal "${@:3}" >/dev/null; }
+guide() { sed -n '/^#* Spread the nodes over zones/,/^#/s/^ *\$ //p' ../README.md | grep "$1"; }
+
+# machine NAME SIZE [ZONE]: adds a machine with SIZE cores and GiB, and four volumes that only its zone can attach.
+machine() {
+	local reach="{key: topology.kubernetes.io/zone, operator: In, values: [${3:-}]}"
+	[ $# = 3 ] || reach="{key: kubernetes.io/hostname, operator: Exists}"
+	cat <<-END
+		---
+		apiVersion: v1
+		kind: Node
+		metadata: {name: $1, labels: {kubernetes.io/hostname: $1, ${3:+topology.kubernetes.io/zone: $3}}}
+		status: {capacity: {cpu: $2, memory: $2Gi, pods: 110}}
+	END
+	for n in 1 2 3 4; do
+		cat <<-END
+			---
+			apiVersion: v1
+			kind: PersistentVolume
+			metadata: {name: $1-$n}
+			spec: {storageClassName: zonal, capacity: {storage: 1Ti}, accessModes: [ReadWriteOnce], local: {path: /unused},
+			  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [$reach]}]}}}
+		END
+	done
+}
+
+# The scheduler prefers emptier machines, so left to itself it takes both in zone a.
+three_zones() { for m in 1 2; do machine a$m 64 a; machine b$m 4 b; machine c$m 2 c; done; }
+one_zone() { for m in 1 2 3; do machine a$m 4 a; done; }
+no_zones() { for m in 1 2 3; do machine m$m 4; done; }
+
+# install CHART MACHINES
+install() {
+	"$2" | kubectl create -f - >/dev/null
+	kubectl taint nodes --all node.kubernetes.io/not-ready- >/dev/null
+	chart install "$1" --create-namespace
+}
+
+remove() {
+	helm uninstall hexrd -n hexrd --ignore-not-found >/dev/null
+	kubectl -n hexrd delete controllerrevisions,pods,pvc,pv,nodes --all --force --timeout 2m &>>"$log"
+}
+
+# expect ZONES CASE: once all nodes have a machine, the guide's check must show these zones. Sets $shown.
+expect() {
+	local deadline=$((SECONDS + 120))
+	until [ "$(kubectl -n hexrd get pods -o 'jsonpath={..spec.nodeName}' | wc -w)" = 3 ]; do
+		[ $SECONDS -lt $deadline ] || die "$2: a node has no machine"
+		sleep 0.2
+	done
+	shown=$(guide 'get node' | bash -e)
+	[ "$(cut -d ' ' -f 2 <<<"$shown" | sort | xargs)" = "$1" ] || die "$2: want the zones '$1', got: $shown"
+	echo "$2: zones '$1'"
+}
+
+flags=(--kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --kube-api-qps 500)
+kube-scheduler "${flags[@]}" &>>"$log" &
+kube-controller-manager "${flags[@]}" --controllers statefulset,persistentvolume-binder,pvc-protection,pv-protection &>>"$log" &
+kubectl create -f - <<-END
+	{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "zonal"},
+	  "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
+END
+remove
+
+install $new three_zones
+expect 'a b c' 'three zones'
+remove
+install $new one_zone
+expect 'a a a' 'one zone'
+remove
+install $new no_zones
+expect '' 'no zones'
+remove
+
+install "$old" three_zones
+expect 'a a b' 'an old release'
+chart upgrade $new --reuse-values
+kubectl -n hexrd wait statefulset/hexrd --for 'jsonpath={.status.observedGeneration}=2' --timeout 2m
+kubectl -n hexrd delete pods --all --force --wait=false &>>"$log" # the rollout would wait for them to become ready
+expect 'a a b' 'its upgrade'
+crowded=$(awk '$2 == "a" { print $1; exit }' <<<"$shown")
+guide delete | sed "s/hexrd-1/$crowded/; /delete pod/s/$/ --force --wait=false/" | bash -e &>>"$log" # no kubelet confirms a deletion
+expect 'a b c' "the guide's move"
+remove
