@@ -20,8 +20,12 @@ KEYS = {
     "TAVILY_API_KEY": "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",
 }
 BILLING_KEY = "J0aSZq8vT3mN7xK2pL9wR4yB"
-# These keep the AWS SDK to the stand-in. Every process on the machines also gets the role, as from an instance profile.
-AWS = {"AWS_ENDPOINT_URL_KMS": "http://10.0.0.1:4599", "AWS_EC2_METADATA_DISABLED": "true"}
+# These keep the AWS SDK to the stand-ins. Every process on the machines also gets the role, as from an instance profile.
+AWS = {
+    "AWS_ENDPOINT_URL_KMS": "http://10.0.0.1:4599",
+    "AWS_ENDPOINT_URL_S3": "http://10.0.0.1:4600",
+    "AWS_EC2_METADATA_DISABLED": "true",
+}
 NODE_ROLE = {"AWS_ACCESS_KEY_ID": "node", "AWS_SECRET_ACCESS_KEY": "unchecked"}
 
 
@@ -98,6 +102,8 @@ def start_network(sh):
     )
     sh.start("internet", f'{assignments(KEYS)} BILLING_API_KEY={BILLING_KEY} node "$HERE/internet.cjs"')
     sh.start("kms", '"$PYTHON" "$HERE/../harness/kms.py" 10.0.0.1 4599')
+    sh.start("s3", '"$PYTHON" "$HERE/../harness/s3.py" 10.0.0.1 4600')
     sh.expect("kms", "listening")
+    sh.expect("s3", "listening")
     sh(r"""printf '#!/bin/sh\nexec curl -sL "$1"\n' > browser && chmod +x browser""")
     sh.env |= {"SSL_CERT_FILE": f"{sh.directory}/tls.pem", "BROWSER": f"{sh.directory}/browser"}

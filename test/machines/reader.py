@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from textwrap import dedent
 
@@ -12,19 +12,23 @@ DOCS = Path(__file__).parents[2] / "docs"
 STAND_INS = {
     "/media/offline": "$HOME/offline",
     "/dev/shm": "$HOME",
-    "s3://acme-backups/?region=eu-central-1": "/var/lib/hexrd-backup/",
-    "s3://acme-backups/NAME?region=eu-central-1": "/var/tmp/last.backup",
+    "s3://acme-backups/NAME": "s3://acme-backups/$NAME",
     "s3://acme-audit/?region=eu-central-1": "/var/lib/hexrd-archive/",
     "collector.example": "127.0.0.1",
     "node5": "node3",  # that machine is free by then
 }
-REPEATED = ("hexrd status", "hexrd keys status", "hexrd unseal list")  # until they show what the page does
+# Commands with these endings are repeated until they show what the page does.
+REPEATED = (" status", "hexrd unseal list", "-u hexrd@backup-daily")
 ISSUE_TIME = r"\d{4}-\S+\.\d{3}Z"
+
+
+def text_under(page: str, heading: str) -> str:
+    return re.split(f"(?m)^##+ {heading}\n", (DOCS / page).read_text())[1].split("\n##")[0]
 
 
 def steps(page: str, heading: str) -> Iterator[tuple[str, list[str]]]:
     """Yields each command before the next heading, and the lines of output that the page shows for it."""
-    section = re.split(f"(?m)^##+ {heading}\n", (DOCS / page).read_text())[1].split("\n##")[0]
+    section = text_under(page, heading)
     for real, stand_in in STAND_INS.items():
         section = section.replace(real, stand_in)
     for block in re.findall(r"(?s)```console\n(.*?) *```", section):
@@ -56,9 +60,9 @@ class Reader:
     def __call__(self, command: str, code: int = 0) -> str:
         return self.sh(self._line(command), code)
 
-    def follow(self, page: str, heading: str) -> str:
-        """Returns all that the section's commands printed."""
-        screen = ""
+    def follow(self, page: str, heading: str, after: Mapping[str, Callable[[], object]] | None = None) -> str:
+        """Returns all that the section's commands printed. `after` has the steps in prose, by a part of the command before."""
+        screen, prose = "", dict(after or {})
         commands = list(steps(page, heading))
         assert commands, heading
         for command, shown in commands:
@@ -68,6 +72,9 @@ class Reader:
             print(f"$ {command}\n{output}", end="")
             assert not missing(shown, output), f"{command}\n{output}"
             screen += output
+            for part in [part for part in prose if part in command]:
+                prose.pop(part)()
+        assert not prose, heading
         return screen
 
     def _line(self, command: str) -> str:

@@ -10,11 +10,12 @@ from conftest import boot, destroy
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from reader import Reader
+from reader import Reader, steps, text_under
 from shell import Shell
 
 DENIED = 4
 KMS = "awskms:arn:aws:kms:eu-central-1:111122223333:key/KEY-ID"
+BACKUP_ROLE = "AWS_ACCESS_KEY_ID=backup AWS_SECRET_ACCESS_KEY=unchecked"
 NODES = "--addr node1:7443,node2:7443"
 RUN = (
     f"ssh crew@apps hexrd run {NODES} --broker /run/hexrd-broker/broker.sock --env-names .env.example --identity researcher"
@@ -64,6 +65,20 @@ def replace_machines(sh: Shell, *names: str) -> None:
         boot(sh, name)
 
 
+def rights_in(page: str, heading: str) -> set[str]:
+    return set(re.findall(r"`(s3:\w+)`", text_under(page, heading)))
+
+
+def grant(sh: Shell, role: str, rights: set[str]) -> None:
+    """Replaces a role's rights in the bucket of the backups."""
+    sh(f"mkdir -p rights/acme-backups && echo {' '.join(rights)} > rights/acme-backups/{role}")
+
+
+def install_backups(admin: Reader, heading: str, directory: str) -> None:
+    credentials = f"printf '%s\\n' {BACKUP_ROLE} > {directory}/env"
+    admin.follow("disaster-recovery.md", heading, after={"cert issue": lambda: admin(credentials)})
+
+
 def enter_new_ca(admin: Reader) -> None:
     old = admin("cat ca.pem")
     admin.directory /= "new-ca"
@@ -92,12 +107,32 @@ def test_a_key_file_gives_way_to_the_kms(admin: Reader) -> None:
     admin("ssh root@node3 systemctl restart hexrd")
 
 
-def test_backups(admin: Reader) -> None:
+def test_an_old_unit_is_updated(admin: Reader) -> None:
+    unit = "~/machines/node3/etc/systemd/system/hexrd.service"
+    current = admin(f"cat {unit}")
+    admin(f"sed -i '/^PrivateTmp/a ProtectClock=yes' {unit}; ssh root@node3 systemctl daemon-reload")
+    admin("hexrd install node3 --ssh root@node3; ssh root@node3 systemctl show hexrd | grep ProtectClock=yes")
+    admin.follow("upgrading.md", "Update a node's unit")
+    assert admin(f"cat {unit}") == current
+
+
+def test_backups(sh: Shell, admin: Reader) -> None:
     shares = re.findall("hexrd-recovery-share-v1.*", admin.follow("disaster-recovery.md", "Create a recovery key"))
     for n, share in enumerate(shares, start=1):
         (admin.directory / f"share{n}").write_text(share + "\n")
-    admin.follow("disaster-recovery.md", "Schedule backups")
+    grant(sh, "backup", rights_in("disaster-recovery.md", "Buckets"))
+    install_backups(admin, "Schedule backups", "backup")
     admin.follow("disaster-recovery.md", "Backups")
+
+
+def test_a_daily_backup_outlasts_the_hourly_ones(sh: Shell, admin: Reader) -> None:
+    install_backups(admin, "Keep daily backups too", "daily")
+    (hourly,) = sh.directory.glob("buckets/acme-backups/*.backup")
+    (daily,) = sh.directory.glob("buckets/acme-backups/daily/*.backup")
+    sh.start("hours", f"{BACKUP_ROLE} hexrd backup run --every 1s --keep 1 --to 's3://acme-backups/?region=eu-central-1'")
+    sh.wait_for(f"test ! -e {hourly}")
+    sh.kill("hours")
+    admin(f"hexrd backup verify {daily} --shares share1,share2,share3")
 
 
 def test_archives(admin: Reader) -> None:
@@ -168,12 +203,26 @@ def test_a_lost_quorum(sh: Shell, admin: Reader) -> None:
 
 
 def test_a_restore_onto_new_machines(sh: Shell, admin: Reader) -> None:
-    admin("hexrd backup create --to last.backup; chmod 644 last.backup")
+    """The nodes' role has the KMS key, the backups' role has the bucket, and any further right must come from the page."""
+    runbook = "disaster-recovery.md", "Restore a backup"
+    assert rights_in("../deploy/README.md", "Restore a backup") == rights_in(*runbook)
+    (restore,) = (command for command, _ in steps(*runbook) if "hexrd restore" in command)
+    newest = admin(f"{BACKUP_ROLE} hexrd backup create --to 's3://acme-backups/?region=eu-central-1'").split(":")[0]
     audit_key = admin("hexrd audit key")
     replace_machines(sh, "node1", "node2", "node3")
-    admin("cp last.backup ~/machines/node1/var/tmp")
-    assert audit_key in admin.follow("disaster-recovery.md", "Restore a backup")
+
+    def open_the_bucket() -> None:
+        sh.env["NAME"] = newest
+        assert "StatusCode: 403" in admin(restore, code=1)
+        verify = f"hexrd backup verify 's3://acme-backups/{newest}?region=eu-central-1' --unseal {KMS}"
+        assert "AccessDeniedException" in admin(f"{BACKUP_ROLE} {verify}", code=1)
+        grant(sh, "node", rights_in(*runbook))
+        assert admin(restore.replace("$NAME", ""), code=1).split()[-1] == newest
+
+    prose = {"install node1": open_the_bucket, "hexrd restore": lambda: grant(sh, "node", set())}
+    assert audit_key in admin.follow(*runbook, after=prose)
     admin("hexrd install --ssh root@node1 --ca-key ~/offline/ca.key")
+    sh.wait_for("ssh root@node1 journalctl -u hexrd@backup | grep 'a backup is stored'")
 
 
 def test_shares_move_a_node_to_another_kms_key(admin: Reader) -> None:
