@@ -193,9 +193,18 @@ def test_a_lost_disk(admin: Reader) -> None:
     admin.follow("disaster-recovery.md", "A node lost its disk")
 
 
+def test_an_erased_node_rejoins(admin: Reader) -> None:
+    old_key = admin("sha256sum ~/machines/node1/var/lib/hexrd/node-key")
+    admin.follow("incidents.md", "Erase destroyed values")
+    admin("hexrd settings get --addr node1:7443")
+    assert admin("sha256sum ~/machines/node1/var/lib/hexrd/node-key") != old_key
+
+
 def test_a_lost_quorum(sh: Shell, admin: Reader) -> None:
     admin("for n in node2 node3; do ssh root@$n 'systemctl stop hexrd && rm -r /var/lib/hexrd'; done")
-    sh.wait_for("hexrd status 2>&1 | grep 'hexrd recover'")  # node1 may lead until its lease ends
+    sh.wait_for("hexrd status 2>&1 | grep 'hexrd recover'")
+    declined = "echo no | ssh root@node1 sudo -u hexrd /usr/local/bin/hexrd recover --config /etc/hexrd/hexrd.yaml 2>&1"
+    sh.wait_for(f"{declined} | grep 'Type yes'")  # node1 may lead until its lease ends
     admin.follow("disaster-recovery.md", "Most nodes lost their disks")
     sh.wait_for("hexrd status")
     for node in ("node2", "node3"):
