@@ -193,6 +193,15 @@ def test_a_lost_disk(admin: Reader) -> None:
     admin.follow("disaster-recovery.md", "A node lost its disk")
 
 
+def test_a_damaged_node(sh: Shell, admin: Reader) -> None:
+    """The release's own timer finds it, a minute after a start. test/system has the bad blocks in tables."""
+    admin("ssh root@node1 systemctl restart hexrd")
+    sh.wait_for("hexrd status | grep '^node1 .* follower'")
+    admin("echo junk >> ~/machines/node1/var/lib/hexrd/keyring")
+    admin.follow("disaster-recovery.md", "A node is damaged")
+    assert "damaged" not in admin("hexrd status")
+
+
 def test_an_erased_node_rejoins(admin: Reader) -> None:
     old_key = admin("sha256sum ~/machines/node1/var/lib/hexrd/node-key")
     admin.follow("incidents.md", "Erase destroyed values")
