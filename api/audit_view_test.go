@@ -82,7 +82,7 @@ func (f lateFollower) gets(t *testing.T, method string) (gets []string, err erro
 		}
 		rows = resp.(*hexrv1.QueryResponse).GetRows()
 	} else {
-		enough := errors.New("enough")
+		enough := context.Canceled
 		err := s.calls.openStream(t.Context(), peer, method, metadata{permit: permit}, func(ctx context.Context) error {
 			return s.services.audit.tail(ctx, &hexrv1.TailRequest{From: new(uint64)}, func(page *hexrv1.TailResponse) error {
 				rows = page.GetRows()

@@ -114,11 +114,13 @@ func TestChecklistFindsAColleaguesPod(t *testing.T) {
 	ann.want("echo known | hexrd put SESSION_SECRET --agent acme/crew", 0, "")
 
 	o.follow(checklist(t, "A colleague leaves", 1))
-	pod.want("hexrd get SESSION_SECRET", 0, "known")
+	pod.want("hexrd get SESSION_SECRET; echo v | hexrd put planted", 0, "known")
 	if screen := o.follow(checklist(t, "A colleague leaves", 2)); !strings.Contains(screen, "/ns/ann/sa/debug") || !strings.Contains(screen, "node9") {
 		t.Error("the checklist misses her rule or her token")
 	}
-	o.follow(checklist(t, "A colleague leaves", 3))
+	if screen := o.follow(checklist(t, "A colleague leaves", 3, 4)); !strings.Contains(screen, "planted") {
+		t.Error("the checklist misses what her pod changed")
+	}
 	pod.want("hexrd get SESSION_SECRET", exit.Denied, "UNKNOWN_IDENTITY")
 }
 
@@ -128,6 +130,9 @@ func TestChecklistClosesATenant(t *testing.T) {
 	o.run("hexrd identity add /ns/acme/sa/ci --provisioner acme/ci; hexrd identity add /ns/acme/sa/review --auditor acme/review")
 	ci, agent, neighbor := o.pod("/ns/acme/sa/ci"), o.holder("acme/crew/writer", "writer"), o.holder("acme2/crew", "neighbor")
 	callers := []laptop{ci, agent, o.pod("/ns/acme/sa/review"), o.holder("/hexr/broker/acme/apps", "broker"), o.holderOf("oncall")}
+	o.run("hexrd cert issue /hexr/provisioner/acme/deploy --name deploy; mkdir given; mv deploy given") // so `cert list` misses it
+	callers = append(callers, o.holderOf("given/deploy"))
+	o.holderOf("given/deploy").want("hexrd list --tenant acme", 0, "")
 	ci.want("echo v | hexrd put SESSION_SECRET --agent acme/crew; echo sk-1234567890 | hexrd put OPENAI_API_KEY --tenant acme --broker openai", 0, "")
 	agent.want("echo v | hexrd put --scope writer -- --help; for k in deleted spare; do echo v | hexrd put $k; done; hexrd delete deleted", 0, "")
 	neighbor.want("echo kept | hexrd put SESSION_SECRET", 0, "")
