@@ -17,14 +17,15 @@ const (
 
 // Integrity is what a node has learned about its own files since it started.
 type Integrity struct {
-	// Damaged names up to ten files in which the scrub, a backup or a snapshot's transfer found damage. A file stays here until a
-	// whole scrub has passed without finding it.
+	// Damaged names up to ten files in which the scrub, a backup or a snapshot found damage. A file stays here until a whole scrub
+	// has passed without finding it, and the live MANIFEST until a backup or a snapshot has copied it.
 	Damaged []string
 	// Scrubbed is when the last complete scrub began, or zero if there was none.
 	Scrubbed time.Time
 	// SnapshotsFailing means that the last three snapshots of the store failed, so the raft log keeps growing.
 	SnapshotsFailing bool
-	// CannotSendSnapshot means that a follower needed a snapshot, and live rows in it were unreadable.
+	// CannotSendSnapshot means that a backup or an outgoing snapshot met unreadable rows in the store's own tables. It lasts
+	// until a scrub is clean, and the node makes no backups meanwhile.
 	CannotSendSnapshot bool
 }
 
@@ -32,7 +33,10 @@ type Integrity struct {
 func (n *Node) Integrity() Integrity {
 	i := n.findings.report()
 	i.SnapshotsFailing = n.snapshots.failures.Load() >= failingAfter
-	i.CannotSendSnapshot = n.snapshots.unreadable.Load()
+	if n.store.ManifestIsDamaged() {
+		i.Damaged = slices.Insert(i.Damaged, 0, "MANIFEST")
+	}
+	i.Damaged = i.Damaged[:min(len(i.Damaged), maxNamedFiles)]
 	return i
 }
 
@@ -40,9 +44,10 @@ func (n *Node) Integrity() Integrity {
 type findings struct {
 	log *slog.Logger
 
-	mu       sync.Mutex
-	lastSeen map[string]time.Time // by file
-	scrubbed time.Time
+	mu         sync.Mutex
+	lastSeen   map[string]time.Time // by file
+	scrubbed   time.Time
+	unreadable bool // see Integrity.CannotSendSnapshot
 }
 
 func newFindings(log *slog.Logger) *findings {
@@ -50,13 +55,13 @@ func newFindings(log *slog.Logger) *findings {
 }
 
 // add records a damaged file, and logs it if it is new.
-func (f *findings) add(file string) {
+func (f *findings) add(file string, cause error) {
 	f.mu.Lock()
 	_, known := f.lastSeen[file]
 	f.lastSeen[file] = time.Now()
 	f.mu.Unlock()
 	if !known {
-		f.log.Error("this node has a damaged file, and may exit when it needs it; replace this node's disk before any other: "+seeDamagedNode, "file", file)
+		f.log.Error("this node has a damaged file, and may exit when it needs it; replace this node's disk before any other: "+seeDamagedNode, "file", file, "error", cause)
 	}
 }
 
@@ -66,11 +71,17 @@ func (f *findings) scrubEnded(began time.Time) {
 	defer f.mu.Unlock()
 	f.scrubbed = began
 	maps.DeleteFunc(f.lastSeen, func(_ string, seen time.Time) bool { return seen.Before(began) })
+	f.unreadable = f.unreadable && len(f.lastSeen) > 0
+}
+
+func (f *findings) noteUnreadable() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.unreadable = true
 }
 
 func (f *findings) report() Integrity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	files := slices.Sorted(maps.Keys(f.lastSeen))
-	return Integrity{Damaged: files[:min(len(files), maxNamedFiles)], Scrubbed: f.scrubbed}
+	return Integrity{Damaged: slices.Sorted(maps.Keys(f.lastSeen)), Scrubbed: f.scrubbed, CannotSendSnapshot: f.unreadable}
 }

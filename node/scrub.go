@@ -56,7 +56,7 @@ func (s scrubber) scrub(ctx context.Context) error {
 		if err := file.check(ctx); uncached.Inconclusive(err) {
 			return err
 		} else if err != nil {
-			s.findings.add(file.name)
+			s.findings.add(file.name, err)
 		}
 	}
 	if err := s.store.Scrub(ctx, scrubRate, s.findings.add); err != nil {

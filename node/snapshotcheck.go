@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/internal/uncached"
 	"github.com/hexrdev/hexrd/store"
 )
+
+// errUnreadable means that no new checkpoint can help, because it would link the same damaged table. It would also flush the store, and
+// a few flushes start the compaction that stops the node.
+var errUnreadable = errors.New("this node's store has unreadable rows")
 
 // verifyOutgoing reads all of a checkpoint before it leaves as a snapshot or a backup, and records the store's damaged tables. It
 // passes if all live rows are readable, since the receiver repairs the rest.
@@ -20,35 +23,34 @@ func (n *Node) verifyOutgoing(ctx context.Context, dir string) error {
 	if !ok {
 		return err
 	}
+	inStore := false
 	for _, table := range bad.Tables {
 		if n.store.Uses(table) {
-			n.findings.add(table)
+			inStore = true
+			n.findings.add(table, err)
 		}
 	}
-	if bad.Repairable {
+	switch {
+	case bad.Repairable:
 		return nil
+	case inStore:
+		n.findings.noteUnreadable()
+		return fmt.Errorf("%w: %w", errUnreadable, err)
 	}
 	return err
 }
 
-// checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help. It cannot help if the
-// store still uses the damaged table. Each snapshot also flushes the store, and a few flushes start the compaction that stops the node.
+// checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help.
 func (n *Node) checkBeforeSending(id string) error {
 	err := n.verifyOutgoing(n.tasks.Context(), n.snapshots.content(id))
-	if uncached.Inconclusive(err) {
-		return err
-	}
-	bad, inTables := errors.AsType[*store.TableError](err)
-	inStore := inTables && slices.ContainsFunc(bad.Tables, n.store.Uses)
-	known := n.snapshots.unreadable.Swap(inStore)
 	switch {
-	case err == nil:
-		return nil
-	case !inStore:
+	case err == nil, uncached.Inconclusive(err):
+		return err
+	case errors.Is(err, errUnreadable):
+		n.cfg.Logger.Error("a follower needs a snapshot, but this node is damaged; "+letAnotherLead, "error", err)
+	default:
 		n.cfg.Logger.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
 		n.tasks.Go(n.replaceSnapshot)
-	case !known:
-		n.cfg.Logger.Error("a follower needs a snapshot, but this node's store is damaged; "+letAnotherLead, "error", err)
 	}
 	return fmt.Errorf("%w: %w", ErrSnapshot, err)
 }

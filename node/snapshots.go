@@ -45,7 +45,6 @@ type snapshots struct {
 	made        atomic.Uint64
 	took        atomic.Int64  // nanoseconds for the last one
 	failures    atomic.Uint64 // snapshots of this node's store that have failed since the last good one
-	unreadable  atomic.Bool   // see Integrity.CannotSendSnapshot
 
 	mu       sync.Mutex
 	readers  map[string]int // of each snapshot

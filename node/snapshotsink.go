@@ -39,9 +39,6 @@ func (k *sink) fill(from *store.Store) error {
 	if err := from.Checkpoint(dir); err != nil {
 		return err
 	}
-	if err := store.VerifyManifest(dir); err != nil {
-		return err
-	}
 	_, err := store.Inspect(dir, k.s.keys)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"syscall"
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -34,11 +35,22 @@ func (s *Store) Checkpoint(dir string) error {
 		return fmt.Errorf("checkpoint: flush: %w", err)
 	}
 	fault.Point("checkpoint.flushed")
-	if err := s.db.Checkpoint(dir); err != nil {
+	err := s.db.Checkpoint(dir)
+	if err == nil {
+		err = VerifyManifest(dir)
+	}
+	if _, fromSystem := errors.AsType[syscall.Errno](err); fromSystem { // such as a full disk
 		return fmt.Errorf("checkpoint: %w", err)
+	}
+	s.badManifest.Store(err != nil)
+	if err != nil {
+		return fmt.Errorf("checkpoint: %w: its MANIFEST cannot be copied: %w", fsm.ErrCorrupt, err)
 	}
 	return nil
 }
+
+// ManifestIsDamaged reports whether the last Checkpoint found that. Only a checkpoint and the next Open read the live manifest.
+func (s *Store) ManifestIsDamaged() bool { return s.badManifest.Load() }
 
 // Inspect says where the store in a checkpoint's directory stands, and that it
 // opens with these keys.

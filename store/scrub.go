@@ -13,17 +13,20 @@ import (
 // Scrub checks every block of the tables that are live now, as the disk has them, at no more than rate bytes a second. It calls found
 // with the file name of each damaged one. It holds no lock and pins no table while it reads, and never marks the store as broken.
 // An error means that it did not check all tables.
-func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string)) error {
+func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string, cause error)) error {
 	db, tables, err := s.liveTables()
 	if err != nil {
 		return err
 	}
 	for _, table := range tables {
-		content, err := uncached.ReadFile(ctx, filepath.Join(s.cfg.Dir, dbDir, table), rate)
-		if uncached.Inconclusive(err) {
-			return err
+		content, cause := uncached.ReadFile(ctx, filepath.Join(s.cfg.Dir, dbDir, table), rate)
+		if uncached.Inconclusive(cause) {
+			return cause
 		}
-		if err == nil && checkBlocks(content) == nil {
+		if cause == nil {
+			cause = checkBlocks(content)
+		}
+		if cause == nil {
 			continue
 		}
 		// A table that a compaction has replaced is truncated and removed, also while it is read. After Restore, its name may be reused.
@@ -32,7 +35,7 @@ func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string))
 			return err
 		}
 		if current == db && slices.Contains(live, table) {
-			found(table)
+			found(table, cause)
 		}
 	}
 	return nil

@@ -62,6 +62,7 @@ type Store struct {
 	watchers                    watchers
 	closed                      chan struct{}
 	broken                      broken
+	badManifest                 atomic.Bool // of db
 }
 
 // Open opens the store of the keyring's cluster; an empty directory gives an
@@ -108,6 +109,7 @@ func (s *Store) load() (err error) {
 		return errors.Join(err, db.Close())
 	}
 	s.db, s.auditLog, s.cache, s.reseal = db, auditLog, newCache(requests), resealing{}
+	s.badManifest.Store(false)
 	s.state.Store(st)
 	return nil
 }

@@ -121,13 +121,16 @@ func tablesIn(dir string) (names []string, err error) {
 
 // checkBlocks checks every checksum in a table. Its reader has no block cache, and reports to no database.
 func checkBlocks(table []byte) error {
-	return quiet.Guard("a table", func() error {
+	if err := quiet.Guard("a table", func() error {
 		r, err := sstable.NewMemReader(table, sstable.ReaderOptions{})
 		if err != nil {
 			return err
 		}
 		return errors.Join(r.ValidateBlockChecksums(), r.Close())
-	})
+	}); err != nil {
+		return fmt.Errorf("%w: a table has a bad block", fsm.ErrCorrupt) // Pebble's own text may quote the block
+	}
+	return nil
 }
 
 // eachLiveRow visits the live rows in key order, still sealed.

@@ -190,7 +190,7 @@ func TestScrubIgnoresReplacedTables(t *testing.T) {
 	rewriteLast()
 	_, before, err := b.store.liveTables()
 	var found []string
-	b.must(err, b.store.Scrub(t.Context(), uncached.Unlimited, func(table string) {
+	b.must(err, b.store.Scrub(t.Context(), uncached.Unlimited, func(table string, _ error) {
 		found = append(found, table)
 		rewriteLast()
 		b.must(os.RemoveAll(filepath.Join(b.store.cfg.Dir, dbDir, before[1]))) // Pebble does that a moment later

@@ -148,7 +148,7 @@ func TestTwoDamagedNodes(t *testing.T) {
 	})
 }
 
-// TestAllNodesDamaged: the scrub names all three while they still serve. Only n1 can read all live rows, so it takes the clean node's role.
+// TestAllNodesDamaged: the scrub names all three while they still serve. Only n1 can read all live rows, so its backup is restored.
 func TestAllNodesDamaged(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
@@ -159,7 +159,9 @@ func TestAllNodesDamaged(t *testing.T) {
 	}
 	r.lead("n3")
 	r.reads("first")
-	r.cli.says(onCall, exitFailed, "see the log of node n2", "backup", "create", "--addr", memberAddress(t, r.c, "n2"), "--to", t.TempDir()+"/")
+	for range 8 { // if each attempt flushed the store, a compaction would stop n2
+		r.cli.says(onCall, exitFailed, "see the log of node n2", "backup", "create", "--addr", memberAddress(t, r.c, "n2"), "--to", t.TempDir()+"/")
+	}
 	file, _ := r.backUp("n1")
 	r.stop("n1", "n2", "n3")
 	r.restore("n1", file)
@@ -238,7 +240,7 @@ func TestSnapshotWithADamagedManifest(t *testing.T) {
 	r.snapshot()
 	r.snapshot()
 	leader := r.said("n1")
-	testdisk.FlipBit(t, r.newest("n1", "snapshots/*[0-9]/checkpoint/MANIFEST-*"), -20)
+	testdisk.FlipBit(t, r.newest("snapshots/*[0-9]/checkpoint/MANIFEST-*"), -20)
 	startNodes(t, r.c, "n3")
 	r.lead("n3")
 	r.reads("busy")

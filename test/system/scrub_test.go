@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -98,9 +99,9 @@ func (r rotting) logs(said func() string, text string) {
 	testcluster.Until(r.t, "a node to log "+text, func() bool { return strings.Contains(said(), text) })
 }
 
-// newest returns the last of a node's files that match, or "".
-func (r rotting) newest(id, pattern string) string {
-	if files, _ := filepath.Glob(filepath.Join(r.data(id), pattern)); len(files) > 0 {
+// newest returns the last of n1's files that match, or "".
+func (r rotting) newest(pattern string) string {
+	if files, _ := filepath.Glob(filepath.Join(r.data("n1"), pattern)); len(files) > 0 {
 		return files[len(files)-1]
 	}
 	return ""
@@ -109,10 +110,9 @@ func (r rotting) newest(id, pattern string) string {
 // snapshot writes until n1 has taken a new snapshot, and the next one is more than ten entries away. It needs oftenSnapshots.
 func (r rotting) snapshot() {
 	r.t.Helper()
-	const id = "n1"
-	node := r.c.Client(onCall, memberAddress(r.t, r.c, id))
+	node := r.c.Client(onCall, memberAddress(r.t, r.c, "n1"))
 	position := func() (snapshot, last uint64) {
-		_, _ = fmt.Sscanf(filepath.Base(r.newest(id, "snapshots/*[0-9]")), "%d-", &snapshot)
+		_, _ = fmt.Sscanf(filepath.Base(r.newest("snapshots/*[0-9]")), "%d-", &snapshot)
 		s, err := node.Status(r.t.Context())
 		r.must(err)
 		return snapshot, s.GetLastIndex()
@@ -143,9 +143,9 @@ func TestScrub(t *testing.T) {
 	r.cli.says("acme/bot", 0, "n1 is damaged", "status")
 	r.hasMetric("hexrd_damaged 1")
 	r.reads("busy")
-	content, err := os.ReadFile(r.newest("n1", "store/db/"+table))
+	content, err := os.ReadFile(r.newest("store/db/"+table))
 	r.must(err)
-	testdisk.FlipBit(t, r.newest("n1", "store/db/"+table), int64(bytes.Index(content, []byte("biller 100."))))
+	testdisk.FlipBit(t, r.newest("store/db/"+table), int64(bytes.Index(content, []byte("biller 100."))))
 	r.shows(`n1 .* clean as of \d{4}-`)
 
 	r.snapshot()
@@ -158,13 +158,22 @@ func TestScrub(t *testing.T) {
 		{"raft/stable.db", "raft/stable.db", 60},
 		{"keyring", "keyring", -1},
 	} {
-		file := r.newest("n1", f.file)
+		file := r.newest(f.file)
 		r.must(os.Chmod(file, 0o600))
 		testdisk.FlipBit(t, file, f.offset)
 		r.shows("WARNING +n1 is damaged \\(" + f.reported + "\\)")
 		testdisk.FlipBit(t, file, f.offset)
 		r.shows("n1 .* clean as of")
 	}
+
+	manifest := r.newest("store/db/MANIFEST-*") // only a checkpoint reads it, so no scrub may clear that finding
+	testdisk.FlipBit(t, manifest, 20)
+	r.cli.says(onCall, exitFailed, "see the log of node n1", "backup", "create", "--to", t.TempDir()+"/")
+	found := time.Now()
+	testcluster.Until(t, "a later scrub", func() bool { return memberOf(t, r.op, "n1").GetScrubbedAt().AsTime().After(found) })
+	r.cli.says(onCall, 0, "n1 is damaged (MANIFEST)", "status")
+	testdisk.FlipBit(t, manifest, 20)
+	r.backUp("n1")
 	r.reads("busy")
 	r.hasMetric("hexrd_damaged 0")
 	r.hasMetric(`hexrd_last_scrub_seconds [\d.]+e\+09`)
@@ -177,7 +186,7 @@ func TestSnapshotsKeepFailing(t *testing.T) {
 	r := startRotting(t, 1, scrubNever, oftenSnapshots...)
 	r.shows("n1 .* not yet scrubbed$")
 	r.hasMetric("hexrd_last_scrub_seconds 0")
-	manifest := r.newest("n1", "store/db/MANIFEST-*")
+	manifest := r.newest("store/db/MANIFEST-*")
 	testdisk.FlipBit(t, manifest, 20)
 	for range 25 {
 		r.put("busy")
@@ -196,7 +205,7 @@ func TestMissingFiles(t *testing.T) {
 	r.snapshot()
 	signalNodes(t, r.c, "TERM", "n1")
 	for _, pattern := range []string{"audit-key", "store/db/MANIFEST-*", "snapshots/*[0-9]/meta", "snapshots/*[0-9]/checkpoint/MANIFEST-*"} {
-		file, aside := r.newest("n1", pattern), filepath.Join(r.dir, "aside")
+		file, aside := r.newest(pattern), filepath.Join(r.dir, "aside")
 		r.must(os.Rename(file, aside))
 		r.refuses("n1", filepath.Base(file), "move the data directory away")
 		if t.Failed() {

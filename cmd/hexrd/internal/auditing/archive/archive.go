@@ -42,7 +42,7 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 	}
 	note, err := f.Get(ctx, checkpointFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.New("no archive found: create one with `hexrd audit archive --to PLACE`")
+		return nil, errors.New("no archive found: its file `checkpoint` is missing. Restore that file, or create an archive with `hexrd audit archive --to PLACE`")
 	}
 	if err != nil {
 		return nil, err
@@ -113,6 +113,9 @@ func readFile(ctx context.Context, f *bucket.Folder, folder string, index uint64
 	if errors.Is(err, fs.ErrNotExist) && width < audit.TileWidth {
 		width = audit.TileWidth
 		data, err = f.Get(ctx, fileName(folder, index, width))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fs.ErrNotExist // without the name of a full file that may never have existed
 	}
 	return data, width, inFile(name, err)
 }
