@@ -143,7 +143,7 @@ func TestScrub(t *testing.T) {
 	r.cli.says("acme/bot", 0, "n1 is damaged", "status")
 	r.hasMetric("hexrd_damaged 1")
 	r.reads("busy")
-	content, err := os.ReadFile(r.newest("store/db/"+table))
+	content, err := os.ReadFile(r.newest("store/db/" + table))
 	r.must(err)
 	testdisk.FlipBit(t, r.newest("store/db/"+table), int64(bytes.Index(content, []byte("biller 100."))))
 	r.shows(`n1 .* clean as of \d{4}-`)
