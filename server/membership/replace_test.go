@@ -2,6 +2,7 @@ package membership_test
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -165,6 +166,10 @@ func TestRecoveryIsRefused(t *testing.T) {
 
 	// n1 gets a new audit key. Its log names another one, like that of a new disk that has not got its own join yet.
 	if err := os.Remove(filepath.Join(c.Config("n1").DataDir, keyring.AuditKeyName)); err != nil {
+		t.Fatal(err)
+	}
+	file := keyring.NodeKeyFile{Dir: c.Config("n1").DataDir, Logger: slog.New(slog.DiscardHandler)}
+	if _, err := keyring.MakeOwnKeys(t.Context(), file, c.Config("n1").Unseal, "n1"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := server.OpenRecovery(t.Context(), *c.Config("n1")); err == nil || !strings.Contains(err.Error(), "had not finished joining") {
