@@ -175,33 +175,19 @@ test-costly: compile ## Run the other packages' Go tests that make test skips fo
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
 	$(MAKE) -j2 compile $(VENV)/installed
-	$(MAKE) jepsen-short SEED=11
-	$(MAKE) -j2 test-release-clusters test-release-clients
+	@SEED=11 $(SUITES) jepsen-short
+	@$(SUITES) --jobs 2 $(BEFORE_RELEASE)
 
-# Most of these steps leave a core idle, so the two lists run side by side. Only the second one uses apt and micromamba.
-# test-release first makes what both need.
-.PHONY: test-release-clusters test-release-clients
-test-release-clusters:
-	$(MAKE) test-long
-	$(MAKE) test-compat-short
-
-test-release-clients:
-	$(MAKE) test-newest-python
-	$(MAKE) test-ui
-	$(MAKE) test-tpm
-	$(MAKE) test-dotenv
-	$(MAKE) test-clients
-	$(MAKE) test-sandbox
-	$(MAKE) test-login
-	$(MAKE) test-postgres
-	$(MAKE) deploy-check
+# Most of these leave a core idle, so two run at a time. Only test-tpm uses apt, and only deploy-check uses micromamba.
+BEFORE_RELEASE := test-long test-compat-short deploy-check test-tpm test-dotenv
 
 # Files in test/ add to these.
-SLOW := wheels fuzz-short fuzz-http test-python-long test-tlog test-race-rest test-race-long
+SLOW := wheels fuzz-short fuzz-http test-python-long test-tlog test-race-rest test-race-long \
+	test-newest-python test-ui test-clients test-sandbox test-login test-postgres
 
 .PHONY: test-slow
 test-slow: EXAMPLES = 20
-test-slow: compile ## Run the checks that would take CI past an hour, and list what was skipped
+test-slow: compile ## Run the checks that would take CI past 40 minutes, and list what was skipped
 	@EXAMPLES=$(EXAMPLES) $(SUITES) --may-skip $(SLOW)
 
 .PHONY: test-race-long
