@@ -67,9 +67,13 @@ linters:
         raftlog:
           files: ["**/node/raftlog/*.go"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/node/raftlog/, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/node/raftlog/, github.com/hexrdev/hexrd/node/internal/disktime, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "raftlog imports seal"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "raftlog imports seal and disktime"}
+        succession:
+          files: ["**/node/internal/succession/*.go", "**/node/internal/disktime/*.go", "!$test"]
+          list-mode: strict
+          allow: [cmp, slices, time, github.com/hexrdev/hexrd/node/internal/disktime]
         cluster:
           files: ["**/cluster/*.go"]
           list-mode: lax

@@ -47,7 +47,7 @@ func (c *Client) RemoveMember(ctx context.Context, nodeID string) error {
 	return err
 }
 
-// TransferLeadership moves leadership to a voter, or to the most up to date one,
+// TransferLeadership moves leadership to a voter, or to the best one that keeps up,
 // and returns who leads then.
 func (c *Client) TransferLeadership(ctx context.Context, nodeID string) (string, error) {
 	resp, err := c.cluster().TransferLeadership(ctx, &hexrv1.TransferLeadershipRequest{NodeId: nodeID})

@@ -70,6 +70,9 @@ type Config struct {
 	SpareBytes func() int64
 	// FreeBytes returns the disk's free space. The less there is, the sooner removed audit rows leave the disk. nil: there is plenty.
 	FreeBytes func() uint64
+	// Shortage returns how short of space this node's disk is, and how short at most those of a majority of the voters are. 0 means room
+	// for puts, and a fuller disk has a higher number. A leader gives way if its own is higher. It must not block. nil: all have room.
+	Shortage func() (own, majority int)
 
 	Timers Timers
 	Limits Limits
@@ -130,6 +133,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FreeBytes == nil {
 		c.FreeBytes = func() uint64 { return math.MaxUint64 }
+	}
+	if c.Shortage == nil {
+		c.Shortage = func() (own, majority int) { return 0, 0 }
 	}
 	if c.ScrubKeys == nil {
 		c.ScrubKeys = func(context.Context) error { return nil }

@@ -37,6 +37,7 @@ type group struct {
 
 	joinedAfter uint64
 	auditKey    []byte
+	opened      func(*Node)            // is called between Open and Start; nil: nothing is
 	receives    func()                 // is called while a node receives a snapshot; nil: nothing is
 	spare       func() int64           // Config.SpareBytes
 	free        atomic.Pointer[uint64] // PeerStatus.FreeBytes
@@ -144,6 +145,9 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 	n, err := Open(c)
 	if err != nil {
 		g.t.Fatal(err)
+	}
+	if g.opened != nil {
+		g.opened(n)
 	}
 	if g.disk != nil {
 		n.raftLog.LogStore = g.disk(id, n.raftLog.LogStore)

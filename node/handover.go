@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
+	"github.com/hexrdev/hexrd/node/internal/succession"
 )
 
 const (
@@ -35,10 +35,11 @@ type handover struct {
 	members *members
 	peers   peers
 	appends *appendLock
+	own     func() succession.Voter
 }
 
-// Transfer hands leadership to a voter, or with an empty ID to the one whose log reaches
-// furthest. Raft's own transfer refuses all entries until its target has them all, and where
+// Transfer hands leadership to a voter, or with an empty ID to the best one: it keeps up, has room
+// and has the quickest disk. Raft's own transfer refuses all entries until its target has them all, and where
 // that one is down it may do so for good. Here the target is asked first. Then entries wait,
 // for a bounded time, while it gets the last ones and stands for election (Raft, section
 // 3.10). If it does not lead by then, this node goes on leading. A transfer needs neither this node's disk
@@ -66,26 +67,29 @@ func (h *handover) Transfer(ctx context.Context, id string) error {
 	return h.handOver(ctx, r, to)
 }
 
-// successor returns the voter with an ID, or without an ID the voter that answers and has the longest log, and then the quickest disk.
-func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, err error) {
-	if id != "" {
-		if to = h.members.find(id); !to.GetVoter() {
-			return nil, notHandedOver(id + " is not a voter; `hexrd members` lists the voters")
-		}
-		return to, nil
+// successor returns the voter with an ID, or without an ID the best one.
+func (h *handover) successor(ctx context.Context, id string) (*fsmpb.Server, error) {
+	if id == "" {
+		id = succession.Best(h.askVoters(ctx)).ID
 	}
-	others, _ := h.members.otherVoters()
-	var best PeerStatus
-	h.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
-		if cmp.Or(cmp.Compare(best.LastIndex, status.LastIndex), compareDisks(status, best)) < 0 {
-			to, best = s, status
-		}
-		return false
-	})
-	if best.LastIndex == 0 {
+	if id == "" {
 		return nil, notHandedOver("no other voter is reachable")
 	}
+	to := h.members.find(id)
+	if !to.GetVoter() {
+		return nil, notHandedOver(id + " is not a voter; `hexrd members` lists the voters")
+	}
 	return to, nil
+}
+
+// askVoters gives the other voters one tick to come as far as this node is now, and then asks them.
+func (h *handover) askVoters(ctx context.Context) []succession.Answer {
+	own := h.own()
+	others, _ := h.members.otherVoters()
+	if len(others) == 0 || !sleep.For(ctx, succession.Tick) {
+		return nil
+	}
+	return asAnswers(h.peers.askRunning(ctx, others...), own)
 }
 
 // awaitLog waits until a node's log reaches an index.

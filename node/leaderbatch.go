@@ -34,7 +34,7 @@ type leaderBatcher struct {
 	// pending counts the entries whose callers wait for results here.
 	pending *atomic.Int64
 
-	reached     atomic.Bool // a follower's proposal or report has arrived since leaderCheck last looked
+	reached     atomic.Bool // a follower's proposal or report has arrived since giveWay last looked
 	handingOver atomic.Bool
 	// Only run uses these.
 	lastTime   int64             // of the last entry

@@ -151,7 +151,7 @@ func (n *Node) checkEmptyLog() error {
 // connectParts gives each part of the node those that it calls.
 func (n *Node) connectParts() {
 	peers, appends := peers{n.cfg.Peers, n.tasks}, newAppendLock()
-	n.handover = &handover{members: n.members, peers: peers, appends: appends}
+	n.handover = &handover{members: n.members, peers: peers, appends: appends, own: n.asVoter}
 	disk := ownDisk{id: n.cfg.ID, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey}
 	n.machine = &machine{
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
@@ -174,7 +174,7 @@ func (n *Node) connectParts() {
 		cfg: n.cfg, members: n.members, store: n.store, raftLog: n.raftLog, takeSnapshot: n.runner.takeSnapshot,
 	}
 	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store, log: n.cfg.Logger}
-	n.survey = &survey{members: n.members, peers: peers, writes: n.raftLog.WriteTimes, log: n.cfg.Logger}
+	n.survey = &survey{members: n.members, peers: peers, own: n.asVoter, log: n.cfg.Logger}
 	n.findings = newFindings(n.cfg.Logger)
 	n.machine.restored = n.runner.restored
 	n.snapshots.verify = n.checkBeforeSending

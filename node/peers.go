@@ -21,14 +21,16 @@ type PeerStatus struct {
 	MarkIndex, MarkTerm uint64 // the highest mark of the asking node that it knows; 0: none
 	Members             []*fsmpb.Server
 	FreeBytes           *uint64 // on its disk; nil: unknown
+	Shortage            int     // its own, as in Config.Shortage
 	Leads               bool
 	RaftIsDown          bool // it has not started, or has stopped
 	// Nodes up to 0.7.0 do not report these.
 	Term   uint64
 	CutOff bool // see Contact
 	Writes raftlog.WriteTimes
-
-	CannotSendSnapshot bool // see Integrity; nodes up to 0.8.0 do not report it
+	// Nodes up to 0.8.0 do not report these.
+	CannotSendSnapshot bool // see Integrity
+	ReportsDelay       bool // Writes.Delay is known
 }
 
 // peers asks other nodes.
@@ -64,4 +66,16 @@ func (p peers) askUntil(ctx context.Context, servers []*fsmpb.Server, enough fun
 			return
 		}
 	}
+}
+
+// askRunning returns the status of the servers that answer within askTimeout, and whose raft runs.
+func (p peers) askRunning(ctx context.Context, servers ...*fsmpb.Server) (running []PeerStatus) {
+	p.askUntil(ctx, servers, func(s *fsmpb.Server, status PeerStatus) bool {
+		if !status.RaftIsDown {
+			status.ID = s.GetId()
+			running = append(running, status)
+		}
+		return false
+	})
+	return running
 }

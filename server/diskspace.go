@@ -28,6 +28,9 @@ func (s space) String() string {
 	return []string{"ok", "warning", "low", "very low", "critical"}[min(s, spaceCritical)]
 }
 
+// shortage is the state as in node.Config.Shortage. A disk that only has a warning still has room.
+func (s space) shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
+
 // after is the state that follows this one, now that so many bytes are free.
 func (s space) after(free, total uint64) space {
 	if total == 0 {

@@ -50,6 +50,7 @@ func TestDiskMarks(t *testing.T) {
 	}{
 		{nil, spaceOK},
 		{[]space{spaceLow}, spaceLow},
+		{[]space{spaceLow, spaceOK}, spaceLow},
 		{[]space{spaceOK, spaceCritical, spaceOK}, spaceOK},
 		{[]space{spaceCritical, spaceOK, spaceLow}, spaceLow},
 		{[]space{spaceOK, spaceOK, spaceLow, spaceLow}, spaceLow},
@@ -128,7 +129,7 @@ func TestSilentVotersFillNoDisk(t *testing.T) {
 		{voter("n1", 0, nil), voter("n2", spaceWarning, nil), voter("n3", spaceLow, nil)},
 		{voter("n1", 0, nil), voter("n2", 0, away), voter("n3", 0, away)},
 	} {
-		states, _ := d.votersSpace("n1", spaceOK, answers)
+		states := d.votersSpace("n1", spaceOK, answers)
 		if got := majorityOf(states); got >= spaceLow {
 			t.Errorf("a majority's disks are %s", got)
 		}
@@ -138,14 +139,11 @@ func TestSilentVotersFillNoDisk(t *testing.T) {
 	}
 }
 
-func TestStuckVoterIsNoSuccessor(t *testing.T) {
-	d := diskWatch{voters: map[string]space{}}
-	_, roomiest := d.votersSpace("n1", spaceLow, []memberStatus{
-		{Member: &clusterpb.Member{Id: "n2", Voter: true}, Value: &clusterpb.StatusResponse{Role: "follower", CatchingUp: true}},
-		{Member: &clusterpb.Member{Id: "n3", Voter: true}, Value: &clusterpb.StatusResponse{Role: "follower", Disk: uint32(spaceWarning)}},
-	})
-	if roomiest != "n3" {
-		t.Errorf("leadership would go to %q", roomiest)
+func TestShortageBeginsWherePutsEnd(t *testing.T) {
+	for s, want := range map[space]int{spaceOK: 0, spaceWarning: 0, spaceLow: 1, spaceVeryLow: 2, spaceCritical: 3} {
+		if got := s.shortage(); got != want || s.allows("put") != (got == 0) {
+			t.Errorf("%s is a shortage of %d", s, got)
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
 const diskInterval = time.Second
@@ -20,8 +19,9 @@ type diskWatch struct {
 	dir string
 	log *slog.Logger
 
-	own     atomic.Uint32 // space of this node's disk
-	verdict atomic.Uint32 // space that decides what this node refuses as leader
+	own      atomic.Uint32 // space of this node's disk
+	verdict  atomic.Uint32 // space that decides what this node refuses as leader
+	majority atomic.Uint32 // space that a majority of the voters has; spaceCritical until this node has asked them as leader
 
 	// voters is the state that each voter last reported. A voter that doesn't answer keeps its state, since an outage of the
 	// network or of SPIRE fills no disk. Only run uses it.
@@ -31,34 +31,34 @@ type diskWatch struct {
 func newDiskWatch(dir string, log *slog.Logger) *diskWatch {
 	d := &diskWatch{dir: dir, log: log, voters: map[string]space{}}
 	d.verdict.Store(uint32(d.look()))
+	d.majority.Store(uint32(spaceCritical))
 	return d
 }
 
-// run looks at the disks every second until ctx ends. transfer hands leadership on.
-func (d *diskWatch) run(ctx context.Context, st *status, transfer func(ctx context.Context, id string) error) {
+// run looks at the disks every second until ctx ends.
+func (d *diskWatch) run(ctx context.Context, st *status) {
 	tick := time.NewTicker(diskInterval)
 	defer tick.Stop()
 	for {
-		verdict := d.look()
+		verdict, majority := d.look(), spaceCritical
 		if st.node.Leads() {
-			states, roomiest := d.votersSpace(st.nodeID, verdict, st.askAll(ctx))
-			majority := majorityOf(states)
-			if verdict >= spaceLow && majority < verdict && roomiest != "" {
-				d.log.Warn("this node has less free disk space than other members; transferring leadership")
-				if err := transfer(ctx, roomiest); err != nil {
-					d.log.Warn("could not transfer leadership away from a node that is low on disk space; will retry", "error", err)
-				}
-			}
+			majority = majorityOf(d.votersSpace(st.nodeID, verdict, st.askAll(ctx)))
 			// One follower's full disk costs the cluster that follower, not its writes.
 			verdict = max(verdict, majority)
 		}
 		d.verdict.Store(uint32(verdict))
+		d.majority.Store(uint32(majority))
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// shortage is node.Config.Shortage.
+func (d *diskWatch) shortage() (own, majority int) {
+	return space(d.own.Load()).shortage(), space(d.majority.Load()).shortage()
 }
 
 // look returns the state of this node's disk, and logs when it has changed.
@@ -82,10 +82,8 @@ func (d *diskWatch) look() space {
 	return now
 }
 
-// votersSpace is the states of the voters' disks, and the ID of one that keeps up and has more
-// room than this node.
-func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) (states []space, roomiest string) {
-	best := own
+// votersSpace is the states of the voters' disks.
+func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) (states []space) {
 	for _, a := range answers {
 		id := a.Member.GetId()
 		switch {
@@ -98,13 +96,9 @@ func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) 
 			d.voters[id] = space(min(a.Value.GetDisk(), math.MaxUint8))
 		}
 		// A voter that has never reported counts as having room. Otherwise a leader that has just started would refuse puts.
-		state := d.voters[id]
-		if state < best && standing.Of(a.Value, a.Err) == standing.Current {
-			best, roomiest = state, id
-		}
-		states = append(states, state)
+		states = append(states, d.voters[id])
 	}
-	return states, roomiest
+	return states
 }
 
 // majorityOf returns the best state such that a majority of the disks is in that state or a better one.

@@ -195,7 +195,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log, OnLogWrite: newLogWriteHistogram(s.registry),
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
 		Refuse: s.disk.refuse, OnStep: s.start.enter, SpareBytes: func() int64 { return spareBytes(durable.Space(s.cfg.DataDir)) },
-		FreeBytes: func() uint64 { free, _ := durable.Space(s.cfg.DataDir); return free },
+		FreeBytes: func() uint64 { free, _ := durable.Space(s.cfg.DataDir); return free }, Shortage: s.disk.shortage,
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,
 		},
@@ -287,7 +287,7 @@ func (s *Server) startJobs(self membership.Self) {
 		connectionWatch{s.listener.Usage, s.log}.run,
 		s.status.svid.run,
 		s.status.exchangeCertificates,
-		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },
+		func(ctx context.Context) { s.disk.run(ctx, s.status) },
 		s.failWith(func(ctx context.Context) error { return self.WatchRemoval(ctx, s.members) }),
 		s.failWith(self.WatchFence),
 		s.failWith(self.WatchAddress),

@@ -21,6 +21,8 @@ import (
 type Faults struct {
 	Delay     time.Duration // of every write and sync
 	SyncDelay time.Duration // of every sync, on top of Delay
+	// QuickSyncs is the share of the syncs that escape SyncDelay, 0 to 1.
+	QuickSyncs float64
 	// HungReads is a suffix of file names. Reads of those files wait until the faults change, unless the kernel has cached the data.
 	HungReads string
 	// The shares of the writes, syncs and reads that fail, 0 to 1.
@@ -35,7 +37,7 @@ type Faults struct {
 
 // Validate says what is wrong.
 func (f Faults) Validate() error {
-	for _, share := range []float64{f.WriteErrors, f.SyncErrors, f.ReadErrors} {
+	for _, share := range []float64{f.WriteErrors, f.SyncErrors, f.ReadErrors, f.QuickSyncs} {
 		if !(share >= 0 && share <= 1) {
 			return fmt.Errorf("lazyfs: a share of %v: use 0 to 1", share)
 		}
@@ -125,7 +127,16 @@ func (g *gate) free() (int64, bool) {
 const lookInterval = 20 * time.Millisecond
 
 func writeDelay(f Faults) time.Duration { return f.Delay }
-func syncDelay(f Faults) time.Duration  { return f.Delay + f.SyncDelay }
+
+// syncDelay decides at random whether one sync gets SyncDelay.
+func (g *gate) syncDelay(f Faults) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if f.QuickSyncs > 0 && g.chance.Float64() < f.QuickSyncs {
+		return f.Delay
+	}
+	return f.Delay + f.SyncDelay
+}
 
 func readDelay(file string) func(Faults) time.Duration {
 	return func(f Faults) time.Duration {
@@ -140,10 +151,11 @@ func readDelay(file string) func(Faults) time.Duration {
 // ignores other signals, as real disk I/O does: the Go runtime sends them all the time.
 func (g *gate) wait(ctx context.Context, delay func(Faults) time.Duration) syscall.Errno {
 	f, changed := g.now()
-	if delay(f) == 0 {
+	length := delay(f)
+	if length == 0 {
 		return 0
 	}
-	over := time.NewTimer(delay(f))
+	over := time.NewTimer(length)
 	defer over.Stop()
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()

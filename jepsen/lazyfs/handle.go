@@ -126,7 +126,7 @@ func (h *handle) Allocate(ctx context.Context, off, size uint64, mode uint32) sy
 // Fsync makes durable, when it ends, what was written before it began.
 func (h *handle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	mark := h.c.mark()
-	if errno := h.f.gate.wait(ctx, syncDelay); errno != 0 {
+	if errno := h.f.gate.wait(ctx, h.f.gate.syncDelay); errno != 0 {
 		return errno
 	}
 	if errno := h.f.gate.fails(syncs); errno != 0 {

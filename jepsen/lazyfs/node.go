@@ -239,7 +239,7 @@ type directory struct {
 
 // Fsyncdir makes the directory's names durable.
 func (d *directory) Fsyncdir(ctx context.Context, _ uint32) syscall.Errno {
-	if errno := d.f.gate.wait(ctx, syncDelay); errno != 0 {
+	if errno := d.f.gate.wait(ctx, d.f.gate.syncDelay); errno != 0 {
 		return errno
 	}
 	if errno := d.f.gate.fails(syncs); errno != 0 {

@@ -52,6 +52,7 @@ func oneSickNode() []Case {
 		onEither("stall-3.3s-of-10s", repeat(stall(3300*ms), 10*time.Second), recovers),
 		onEither("stall-0.8s-of-1s", repeat(stall(800*ms), time.Second), recovers),
 		onEither("read-hangs", hungRead, recovers),
+		onLeader("sick-again", sickAgain, recovers),
 	)
 }
 
@@ -71,6 +72,7 @@ func severalNodes() []Case {
 		{"all-sync-1s-0.7s-0.7s", 3, []fault{syncs(time.Second), syncs(700 * ms), syncs(700 * ms)}, []demand{neverFails}},
 		{"all-sync-0.3s-leader-killed", 3, []fault{kill, syncs(300 * ms), syncs(300 * ms)}, []demand{elects, recovers}},
 		{"all-stall-4s-once", 3, all(stall(4 * time.Second)), []demand{recovers}},
+		{"all-stall-0.2s-at-random", 3, all(disk(lazyfs.Faults{SyncDelay: 200 * ms, QuickSyncs: 0.9})), []demand{keepsLeader, neverFails}},
 		{"all-sleep-10s", 3, all(pauseFor(10 * time.Second)), []demand{recovers}},
 		{"needed-follower-sync-0.7s", 3, []fault{healthy, syncs(700 * ms), kill}, []demand{neverFails}},
 		{"1-voter-sync-4s", 1, []fault{syncs(4 * time.Second)}, []demand{keepsLeader}},

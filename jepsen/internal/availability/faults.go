@@ -135,3 +135,25 @@ func hungRead(ctx context.Context, t *nemesis.Target, n *arena.Node) error {
 	}
 	return nil
 }
+
+// sickAgain slows the leader's disk until it gives way. It then heals the disk, makes the node lead again, and closes its port.
+func sickAgain(ctx context.Context, t *nemesis.Target, n *arena.Node) error {
+	op, err := t.Cluster.Operator(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = op.Close() }()
+	gaveWay := func(ctx context.Context) bool {
+		status, err := op.NodeStatus(ctx, n.Address)
+		return err == nil && status.GetLeader() != "" && status.GetLeader() != n.ID
+	}
+	returned := func(ctx context.Context) bool {
+		leader, err := op.TransferLeadership(ctx, n.ID)
+		return err == nil && leader == n.ID
+	}
+	return errors.Join(
+		syncs(500*ms)(ctx, t, n), until(ctx, n.ID+" to give way", gaveWay),
+		syncs(0)(ctx, t, n), until(ctx, n.ID+" to lead again", returned),
+		firewall(ctx, t, n),
+	)
+}

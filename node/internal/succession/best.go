@@ -1,0 +1,45 @@
+package succession
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hexrdev/hexrd/node/internal/disktime"
+)
+
+// Best returns the voter that should lead next, or the zero Voter if there are no answers. Among those that keep up, it prefers those
+// with room, and then the quicker disk. If none keeps up, it takes the longest log.
+func Best(answers []Answer) Voter {
+	if len(answers) == 0 {
+		return Voter{}
+	}
+	if keepingUp := where(answers, keepsUp); len(keepingUp) > 0 {
+		return slices.MinFunc(keepingUp, compareDisks).Voter
+	}
+	return slices.MinFunc(answers, func(a, b Answer) int {
+		return cmp.Or(cmp.Compare(b.LastIndex, a.LastIndex), compareDisks(a, b))
+	}).Voter
+}
+
+// compareDisks puts the better disk first. Slow comes before the delay, so the ranking agrees with the warnings of `hexrd status`.
+func compareDisks(a, b Answer) int {
+	x, y := a.assumedTimes(), b.assumedTimes()
+	return cmp.Or(
+		cmp.Compare(a.Shortage, b.Shortage),
+		cmp.Compare(x.Slow, y.Slow),
+		cmp.Compare(x.Delay, y.Delay),
+		cmp.Compare(x.Latest, y.Latest),
+		cmp.Compare(a.ID, b.ID),
+	)
+}
+
+// assumedTimes fills in what an earlier release does not report. Its disk then ranks after a quick one, and before a slow one.
+func (v Voter) assumedTimes() disktime.Times {
+	times := v.Disk
+	times.Latest = cmp.Or(times.Latest, 100*time.Millisecond)
+	if !v.ReportsDelay {
+		times.Delay = disktime.LongDelay
+	}
+	return times
+}

@@ -1,0 +1,200 @@
+package succession
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hexrdev/hexrd/node/internal/disktime"
+)
+
+const (
+	ms          = time.Millisecond
+	step        = 10 * ms
+	surveyEvery = 2 * time.Second
+	askTimeout  = 2 * time.Second
+)
+
+// cluster simulates voters under load. The leader begins an entry as soon as it has applied the last one. Each node has the real
+// measure of its disk, and calls the real Decide. An election takes no time.
+type cluster struct {
+	nodes            []*node
+	leader           *node
+	now              time.Duration
+	term             uint64
+	entry, committed uint64
+	transfersFail    bool
+	onHandOver       func(Facts, Decision)
+}
+
+type node struct {
+	id string
+	faults
+	release string // "": the current one
+
+	disk            disktime.History
+	write           *write // in progress
+	stored, applied uint64
+
+	memory   Memory
+	before   Voter // its status one tick ago
+	survey   []Answer
+	answers  []Answer
+	askedFor time.Duration
+}
+
+// faults is empty for a healthy node.
+type faults struct {
+	nextWrite                                          func() time.Duration // nil: 1 ms
+	shortage                                           int
+	paused, storeHangs, portClosed, cutOff, catchingUp bool
+	newerTerm                                          bool
+}
+
+type write struct {
+	index       uint64
+	began, took time.Duration
+}
+
+func always(d time.Duration) func() time.Duration { return func() time.Duration { return d } }
+
+func newCluster(voters int) *cluster {
+	c := &cluster{}
+	for i := range voters {
+		c.nodes = append(c.nodes, &node{id: fmt.Sprint("n", i+1)})
+	}
+	c.elect(c.nodes[0])
+	return c
+}
+
+func (c *cluster) node(id string) *node {
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == id })]
+}
+
+func (c *cluster) elect(n *node) {
+	c.leader, c.term = n, c.term+1
+	n.before = c.status(n)
+}
+
+func (c *cluster) clock() time.Time { return time.Unix(0, int64(c.now)) }
+
+func (c *cluster) run(d time.Duration) {
+	for range d / step {
+		c.replicate()
+		for _, n := range c.nodes {
+			if c.now%Tick == 0 && !n.paused {
+				c.tick(n)
+			}
+		}
+	}
+}
+
+// replicate lets one step pass. As in hexrd, a commit needs the leader's disk and a majority's.
+func (c *cluster) replicate() {
+	if c.leader.applied == c.entry && !c.leader.paused {
+		c.entry++
+	}
+	for _, n := range c.nodes {
+		if n.write == nil && n.stored < c.entry && !n.paused {
+			n.write = &write{c.entry, c.now, ms}
+			if n.nextWrite != nil {
+				n.write.took = n.nextWrite()
+			}
+			n.disk.Begin(c.clock())
+		}
+	}
+	c.now += step
+	copies := 0
+	for _, n := range c.nodes {
+		if n.write != nil && n.paused {
+			n.write.took += step
+		}
+		if w := n.write; w != nil && c.now >= w.began+w.took {
+			n.disk.End(c.clock(), w.took)
+			n.stored, n.write = w.index, nil
+		}
+		if n.stored == c.entry {
+			copies++
+		}
+	}
+	if c.leader.stored == c.entry && copies > len(c.nodes)/2 {
+		c.committed = c.entry
+	}
+	for _, n := range c.nodes {
+		if !n.storeHangs && !n.paused {
+			n.applied = min(n.stored, c.committed)
+		}
+	}
+}
+
+// tick does what node/giveway.go does.
+func (c *cluster) tick(n *node) {
+	f := c.facts(n)
+	var d Decision
+	n.memory, d = Decide(n.memory, f)
+	if d.Why != None && d.Successor == "" {
+		n.answers, n.askedFor = c.ask(n.before), n.askedFor+Tick
+	} else {
+		n.answers, n.askedFor = nil, 0
+	}
+	if c.now%surveyEvery == 0 {
+		n.survey = c.ask(f.Self)
+	}
+	n.before = f.Self
+	if d.Successor != "" {
+		c.handOver(f, d)
+	}
+}
+
+func (c *cluster) handOver(f Facts, d Decision) {
+	c.onHandOver(f, d)
+	if !c.transfersFail {
+		c.elect(c.node(d.Successor))
+	}
+}
+
+func (c *cluster) facts(n *node) Facts {
+	f := Facts{
+		Self: c.status(n), Voters: len(c.nodes), StuckAfter: 3 * time.Second, Reached: !n.portClosed, UnreachedAfter: 11 * time.Second,
+		Survey: n.survey, Answers: n.answers, AskedAll: len(n.answers) == len(c.nodes)-1 || n.askedFor > askTimeout,
+	}
+	if n.applied < c.entry {
+		f.Entry = c.entry
+	}
+	shortages := make([]int, 0, 5)
+	for _, n := range c.nodes {
+		shortages = append(shortages, n.shortage)
+	}
+	slices.Sort(shortages)
+	f.MajorityShortage = shortages[len(shortages)/2]
+	return f
+}
+
+func (c *cluster) ask(leader Voter) (answers []Answer) {
+	for _, n := range c.nodes {
+		if n.id != leader.ID && !n.paused && !n.portClosed {
+			answers = append(answers, Answer{c.status(n), leader})
+		}
+	}
+	return answers
+}
+
+func (c *cluster) status(n *node) Voter {
+	v := Voter{
+		ID: n.id, Leads: n == c.leader, Term: c.term, LastIndex: n.stored, Applied: n.applied,
+		CatchingUp: n.catchingUp, CutOff: n.cutOff, Shortage: n.shortage, Disk: n.disk.Times(c.clock()), ReportsDelay: n.release == "",
+	}
+	if v.Leads { // it sends an entry while it writes it
+		v.LastIndex = c.entry
+	}
+	if n.newerTerm {
+		v.Term++
+	}
+	switch n.release {
+	case "0.8.0":
+		v.Disk.Delay = 0
+	case "0.7.0":
+		v.Disk, v.Term = disktime.Times{}, 0
+	}
+	return v
+}

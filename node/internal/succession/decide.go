@@ -1,0 +1,99 @@
+package succession
+
+import (
+	"cmp"
+	"time"
+)
+
+// Tick is the time between two calls of Decide.
+const Tick = 100 * time.Millisecond
+
+// An election costs about ten log writes, and any symptom is worth an election of 1 s. If the followers' writes take 300 ms, it takes
+// 3 s, so the symptom must first last 2 s. That way, one stall causes no longer outage than itself.
+const (
+	electionWrites = 10
+	quickElection  = time.Second
+)
+
+// Facts are what a node knows at one tick.
+type Facts struct {
+	Self   Voter
+	Voters int // how many there are, including this node
+
+	Entry          uint64        // identifies the entry in progress; 0: there is none
+	StuckAfter     time.Duration // how long one entry may take
+	Reached        bool          // a follower has called since the last tick
+	UnreachedAfter time.Duration // how long no follower may call
+
+	MajorityShortage int      // a majority of the voters has at most this Voter.Shortage
+	Survey           []Answer // always there, but seconds old: enough to find a symptom, but not to choose a successor
+
+	Answers  []Answer // each voter's latest since the symptom began
+	AskedAll bool     // since then, each voter has answered or failed to
+}
+
+func (f Facts) majority() int { return f.Voters/2 + 1 }
+
+// canBeReplaced is false with one or two voters, since every quorum needs this node anyway.
+func (f Facts) canBeReplaced() bool { return f.Self.Leads && f.Voters > f.majority() }
+
+// Decision is empty for a healthy leader and for a follower. A leader with a symptom but no successor stays, and must ask the other
+// voters for the next tick's Facts.Answers.
+type Decision struct {
+	Why       Symptom
+	Successor string
+}
+
+// Decide says whether a node should hand over now, and why. It takes the memory that it returned one Tick earlier.
+func Decide(m Memory, f Facts) (Memory, Decision) {
+	m.advance(f)
+	if !f.canBeReplaced() {
+		return m, Decision{}
+	}
+	why := m.sickness(f)
+	if why != None {
+		m.lastSick = m.now
+		if to := m.healthierVoter(f, why); to != "" {
+			m.triedIn, m.nextTry = f.Self.Term, m.now+retryAfter
+			return m, Decision{why, to}
+		}
+	}
+	if m.lacksSpace(f) {
+		if to := roomierVoter(f); to != "" {
+			m.nextTryIfFull = m.now + retryIfFullAfter
+			return m, Decision{LowSpace, to}
+		}
+		why = cmp.Or(why, LowSpace)
+	}
+	return m, Decision{Why: why}
+}
+
+// healthierVoter returns "" unless a majority without the leader would serve better, and its election is worth the time.
+func (m *Memory) healthierVoter(f Facts, why Symptom) string {
+	healthy := where(f.Answers, keepsUp)
+	if why == SlowerDisk {
+		healthy = where(healthy, isMuchQuicker)
+	}
+	if len(healthy) < f.majority() {
+		return ""
+	}
+	electors := where(healthy, func(a Answer) bool { return electionWrites*a.Disk.Latest < quickElection+m.lost })
+	m.lost += Tick
+	if len(electors) < f.majority() {
+		return ""
+	}
+	best := Best(electors)
+	if why == SlowerDisk && best.Disk.Slow > 0 { // the disks stall in turn, and leadership would circle
+		return ""
+	}
+	return best.ID
+}
+
+// roomierVoter needs no healthy majority, since a leader that is only low on space still counts towards the next quorum.
+// It waits for all answers, or else the first one would win.
+func roomierVoter(f Facts) string {
+	if !f.AskedAll {
+		return ""
+	}
+	return Best(where(f.Answers, func(a Answer) bool { return a.Shortage < f.Self.Shortage && !a.CatchingUp })).ID
+}
