@@ -146,7 +146,8 @@ func Find(ctx context.Context, dir string) (*Control, error) {
 			return c, err
 		}
 		if !sleep.For(ctx, pollInterval) {
-			return nil, fmt.Errorf("the dev cluster in %s did not become ready: see nodes/*/node.log there", dir)
+			return nil, fmt.Errorf("the dev cluster in %s did not become ready: see nodes/*/node.log there. "+
+				"If another host shares this directory and runs the cluster, set %s to a directory that only this host uses", dir, DirEnv)
 		}
 	}
 	return nil, ErrNotRunning
