@@ -228,7 +228,7 @@ func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []s
 	}
 	key, by, err := openWithShares(ctx, file, shares)
 	if errors.Is(err, errOtherShares) {
-		return fmt.Errorf("%w: use this cluster's shares from the latest `hexrd recovery create`, or after a restore, those from the time of the backup", err)
+		return explainOtherShares(file)
 	}
 	if err == nil && !key.Replaces() { // else the files still need the key before it, and a key remembers only one
 		key, err = key.Replacement()
@@ -244,6 +244,16 @@ func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []s
 }
 
 var errOtherShares = errors.New("the shares belong to a different recovery key")
+
+// explainOtherShares names the node's recovery key, which need not be the cluster's latest.
+func explainOtherShares(file seal.SealedNodeKey) error {
+	i := slices.IndexFunc(file.Keys, func(k seal.WrappedKey) bool { return unseal.IsRecovery(k.Wrapper) })
+	if i < 0 {
+		return errors.New("this node has no recovery key, so no shares open it. It may not have run since `hexrd recovery create`")
+	}
+	return fmt.Errorf("%w: this node needs the shares of %s. If it has not run since `hexrd recovery create --replace`, use the previous shares. "+
+		"After a restore, use those from the time of the backup", errOtherShares, file.Keys[i].Wrapper)
+}
 
 // openWithShares also returns how the recovery key has wrapped the key.
 func openWithShares(ctx context.Context, file seal.SealedNodeKey, shares []seal.Share) (*seal.NodeKey, seal.WrappedKey, error) {
