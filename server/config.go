@@ -38,6 +38,8 @@ type Config struct {
 	// empty data directory asks them to admit it. A member finds the others there if all the
 	// addresses that it knows have changed.
 	Join []string
+	// JoinRequested means that this start is meant to join, as with `hexrd join`. A member then logs that it joined nothing.
+	JoinRequested bool
 	// TokenFile holds the join token; empty if the cluster needs none. It is read when the node
 	// asks to be admitted, and may be missing before and after that.
 	TokenFile string

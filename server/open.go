@@ -109,7 +109,7 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !isNew && len(s.cfg.Join) > 0 {
+	if !isNew && s.cfg.JoinRequested {
 		s.log.Info("joined nothing: this node already belongs to a cluster, and only a node with an empty data directory can join another")
 	}
 	s.auditKey = own.Audit

@@ -105,6 +105,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	}
 	cfg.Unseal, _ = cmd.Flags().GetStringSlice("unseal")
 	cfg.Join, _ = cmd.Flags().GetStringSlice("join")
+	cfg.JoinRequested = cmd.Name() == "join"
 	if file := get("token-file"); file != "-" {
 		cfg.TokenFile = file
 	} else {

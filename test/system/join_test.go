@@ -189,7 +189,7 @@ func TestJoinWithAClusterOfItsOwn(t *testing.T) {
 	n1, n2 := newMachine(t, ca, "n1"), newMachine(t, ca, "n2")
 	n2.launch(nil, "start", "--bootstrap")
 	n2.logs("node runs")
-	for _, args := range [][]string{{"start", "--bootstrap"}, {"start"}, {"join", n2.addr}} {
+	for _, args := range [][]string{{"start", "--bootstrap"}, {"start", "--join", n2.addr}, {"join", n2.addr}} {
 		n1.launch(nil, args...)
 		n1.logs("node runs")
 		if said := strings.Contains(n1.stderr.String(), "joined nothing"); said != (args[0] == "join") {
