@@ -184,7 +184,7 @@ func linesOf(ctx context.Context, r io.Reader) <-chan string {
 		defer close(lines)
 		for scanner := bufio.NewScanner(r); scanner.Scan(); {
 			select {
-			case lines <- strings.TrimSpace(scanner.Text()):
+			case lines <- strings.TrimSpace(string(withoutPasteMarks(scanner.Bytes()))):
 			case <-ctx.Done():
 				return
 			}

@@ -66,6 +66,6 @@ func readJoinToken(ctx context.Context, stdin io.Reader) (string, error) {
 	if err := words.Err(); err != nil {
 		return "", fmt.Errorf("read the join token from standard input: %w", err)
 	}
-	text, err := textfile.Decode(words.Bytes())
+	text, err := textfile.Decode(withoutPasteMarks(words.Bytes()))
 	return string(text), err
 }

@@ -143,5 +143,5 @@ func readShareFile(name string) (string, error) {
 		defer func() { _ = f.Close() }()
 	}
 	text, err := textfile.ReadAll(io.LimitReader(f, maxSharesFile))
-	return string(text), err
+	return string(withoutPasteMarks(text)), err
 }

@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"slices"
+	"regexp"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -37,6 +37,7 @@ func askHidden(keyboard *os.File, screen io.Writer, prompts ...string) (answers 
 	if err := unix.IoctlSetTermios(fd, setTermios, &hidden); err != nil {
 		return nil, err
 	}
+	cut := false
 	for _, prompt := range prompts {
 		_, _ = fmt.Fprint(screen, prompt)
 		line, err := term.ReadPassword(fd)
@@ -44,15 +45,22 @@ func askHidden(keyboard *os.File, screen io.Writer, prompts ...string) (answers 
 		if err != nil {
 			return nil, err
 		}
+		cut = cut || mayBeCut(line)
+		line = withoutPasteMarks(line)
 		if answers = append(answers, line); len(line) == 0 {
 			break
 		}
 	}
-	if more, err := discardPaste(keyboard, hidden); err != nil || more || slices.ContainsFunc(answers, mayBeCut) {
+	if more, err := discardPaste(keyboard, hidden); err != nil || more || cut {
 		return nil, cmp.Or(err, errPaste)
 	}
 	return answers, nil
 }
+
+var pasteMark = regexp.MustCompile(`\x1b\[20[01]~`)
+
+// withoutPasteMarks removes the codes that a terminal puts around pasted text, if an earlier program left bracketed paste on.
+func withoutPasteMarks(typed []byte) []byte { return pasteMark.ReplaceAll(typed, nil) }
 
 // mayBeCut reports whether a line fills the terminal's buffer, which drops the rest.
 func mayBeCut(line []byte) bool { return len(line) >= maxTerminalLine }
@@ -74,7 +82,7 @@ func discardPaste(keyboard *os.File, mode unix.Termios) (found bool, _ error) {
 		if n == 0 {
 			return found, nil
 		}
-		found = found || len(bytes.Trim(rest[:n], blank)) > 0
+		found = found || len(bytes.Trim(withoutPasteMarks(rest[:n]), blank)) > 0
 	}
 }
 

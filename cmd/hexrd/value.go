@@ -75,10 +75,13 @@ func readValueFile(in io.Reader, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, exit.Usagef("the value is larger than %d bytes", maxValue)
 	}
-	if f, ok := in.(*os.File); ok && terminal(f) != nil && slices.ContainsFunc(bytes.Split(value, []byte("\n")), mayBeCut) {
+	if f, ok := in.(*os.File); !ok || terminal(f) == nil {
+		return value, nil
+	}
+	if slices.ContainsFunc(bytes.Split(value, []byte("\n")), mayBeCut) {
 		return nil, errPaste
 	}
-	return value, nil
+	return withoutPasteMarks(value), nil
 }
 
 var asciiLine = regexp.MustCompile(`^[ -~]*\r?\n?$`)

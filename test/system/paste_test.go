@@ -43,6 +43,25 @@ func paste(t *testing.T, home, script, text, want string) {
 	}
 }
 
+// bracketed returns what a terminal in bracketed paste mode sends for text.
+func bracketed(text string) string { return "\x1b[200~" + text + "\x1b[201~" }
+
+func TestBracketedPaste(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	needLinux(t, "/dev/pts")
+	home := newLaptop(t)
+	runSteps(t, home, []projectStep{{"shop", "import KEY=old", "1 added"}})
+	const put, get = "cd shop; hexrd put KEY", "; hexrd get KEY"
+	paste(t, home, put+get, bracketed("one")+"\r", "\none\r\nexit 0")
+	paste(t, home, put+get, bracketed("two\r"), "\ntwo\r\nexit 0")
+	paste(t, home, "stty -echo; "+put+" --file -"+get, bracketed("three")+"\r\x04", "\nthree\r\nexit 0")
+	for _, text := range []string{"", pastedPEM, strings.Repeat("x", 6000)} {
+		paste(t, home, put, bracketed(text)+"\r", "nothing was changed.*exit 2")
+	}
+	runSteps(t, home, []projectStep{{"shop", `printf '\033[200~' | hexrd put KEY` + get, "\n\x1b\\[200~$"}}) // a pipe is no paste
+}
+
 func TestPastingAtAPrompt(t *testing.T) {
 	t.Parallel()
 	needLinux(t, "/dev/pts")
@@ -93,5 +112,5 @@ func TestPastingSeveralShares(t *testing.T) {
 	shares := onNode("recovery", "create", "--replace")
 	testcluster.Until(t, "the shares to open n1", func() bool { return strings.Contains(onNode("unseal", "list"), "recovery:") })
 	n1.signal(syscall.SIGTERM)
-	paste(t, n1.dir, "stty -echo; hexrd recovery open --shares - --data-dir data --unseal file:$PWD/new.key", shares+"\x04", "unsealed.*exit 0")
+	paste(t, n1.dir, "stty -echo; hexrd recovery open --shares - --data-dir data --unseal file:$PWD/new.key", bracketed(strings.Join(testcluster.Shares(shares)[:3], "\r"))+"\r\x04", "unsealed.*exit 0")
 }
