@@ -68,6 +68,8 @@ func TestCIJobFollowsTheGuideAndTheAdvice(t *testing.T) {
 	job.want("printf plain | hexrd put db/url --tenant acme; printf sk-1234567890 | hexrd put OPENAI_API_KEY --broker openai --tenant acme", 0, "")
 	operator.want(fill(job.want(run, exit.Usage, "hexrd identity remove [^`]+")), 0, "agent acme/ci")
 	job.want(run, 0, "\nplain\n")
+	job.want(`printf 'a%%25\n\nb' | hexrd put db/key`, 0, "")
+	job.want(strings.Replace(documented("hexrd get db/url"), "db/url", "db/key", 1), 0, "^::add-mask::a%2525\n::add-mask::b\n$")
 
 	remove := "hexrd identity remove " + strings.TrimPrefix(operator.want(rule, exit.Failed, `rule \d+`), "rule ")
 	operator.want(remove+"; "+rule, 0, "")

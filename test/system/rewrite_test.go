@@ -102,3 +102,14 @@ func TestProjectEnvNamesValuesThatOnlyShellsRead(t *testing.T) {
 		{"quotes", `write 'A_SECRET="it\047s $1"\nB_SECRET=$1'; rewrite; . "$(hexrd project env)"; echo "$A_SECRET"`, `characters in A_SECRET, so.*\nit's \$1\n$`},
 	})
 }
+
+// TestRewriteLetsEditsApply follows the README's advice, after an import without --rewrite. The program loads .env without override.
+func TestRewriteLetsEditsApply(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	const load = `; hexrd run sh -c 'printenv MODEL || cut -d= -f2 .env'`
+	runSteps(t, newLaptop(t), []projectStep{
+		{"shop", "echo MODEL=a >.env; hexrd run --import .env --proxy=only true; echo MODEL=b >.env" + load, "\na\n$"},
+		{"shop", "hexrd run --import .env --proxy=only --rewrite true; echo MODEL=c >.env" + load, "\nc\n$"},
+	})
+}
