@@ -50,6 +50,7 @@ func (f *Front) sendDirect(w http.ResponseWriter, r *http.Request, to string) {
 		},
 		ModifyResponse: func(resp *http.Response) error {
 			t.noteUnaudited(r, to)
+			t.noteWebSocket(r, resp, to)
 			endWithStatus(r, resp)
 			return nil
 		},

@@ -20,6 +20,7 @@ func TestClients(t *testing.T) {
 	p := newProject(t)
 	t.Run("typescript", p.testTypeScript)
 	t.Run("libraries", p.testLibraries)
+	t.Run("websockets", p.testWebSockets)
 	t.Run("git", p.testGit)
 }
 

@@ -29,7 +29,7 @@ var keyVariables = map[string]string{
 	"api.stripe.com": "STRIPE_SECRET_KEY", "files.stripe.com": "STRIPE_SECRET_KEY",
 	"huggingface.co": "HF_TOKEN", "api.tavily.com": "TAVILY_API_KEY", "openrouter.ai": "OPENROUTER_API_KEY",
 	"api.x.ai": "XAI_API_KEY", "us.api.x.ai": "XAI_API_KEY", "us-east-1.api.x.ai": "XAI_API_KEY", "eu-west-1.api.x.ai": "XAI_API_KEY",
-	bedrock: "AWS_BEARER_TOKEN_BEDROCK",
+	bedrock: "AWS_BEARER_TOKEN_BEDROCK", "api.deepgram.com": "DEEPGRAM_API_KEY",
 }
 
 func keyOf(variable string) string { return "real-key-" + variable }
@@ -101,6 +101,8 @@ func sentKey(r *http.Request) string {
 		return r.Header.Get("Private-Token")
 	case r.Host == "api.anthropic.com":
 		return r.Header.Get("X-Api-Key")
+	case r.Host == "api.deepgram.com":
+		return strings.TrimPrefix(r.Header.Get("Authorization"), "Token ")
 	case r.Host == gemini:
 		return r.Header.Get("X-Goog-Api-Key")
 	}
@@ -127,6 +129,8 @@ func (s *services) routes(t *testing.T) *http.ServeMux {
 		_ = websocket.Message.Send(c, `{"serverContent": {"modelTurn": {"parts": [{"text": "hello"}]}, "turnComplete": true}}`)
 		_, _ = io.Copy(io.Discard, c)
 	}})
+	mux.Handle("GET api.openai.com/v1/realtime", greet(`{"type": "session.created", "session": {"id": "hello"}}`))
+	mux.Handle("GET api.deepgram.com/v1/listen", greet(`{"type": "Results", "channel": {"alternatives": [{"transcript": "hello"}]}}`))
 	git, err := exec.LookPath("git")
 	if err != nil {
 		t.Fatal(err)
@@ -145,4 +149,13 @@ func answer(body string, header http.Header) http.HandlerFunc {
 		maps.Copy(w.Header(), header)
 		_, _ = io.WriteString(w, body)
 	}
+}
+
+// greet serves WebSockets that get one message.
+func greet(message string) http.Handler {
+	return websocket.Server{Handler: func(c *websocket.Conn) {
+		_ = websocket.Message.Send(c, message)
+		_, _ = io.Copy(io.Discard, c)
+		_ = c.Close()
+	}}
 }
