@@ -7,6 +7,7 @@ import sys
 import tomllib
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 
 import pytest
 
@@ -21,7 +22,9 @@ ask = partial(hexr_llm, model="m", prompt="p", secret="K", base_url="http://127.
     ("extra", "module", "use"),
     [
         *[(name, name, partial(ask, provider=name)) for name in ("openai", "anthropic")],
-        *[(name, f"hexr._cloud.{name}", partial(hexr_tool, name)) for name in ("aws", "gcp", "azure")],
+        ("aws", "boto3", partial(hexr_tool, "aws")),
+        ("gcp", "google.auth", partial(hexr_tool, "gcp")),
+        ("azure", "azure.identity", partial(hexr_tool, "azure")),
         ("otel", "opentelemetry", partial(hexr_llm, object())),
     ],
 )
@@ -30,8 +33,30 @@ def test_the_command_installs_the_extra(
 ) -> None:
     vault.put("K", "v")
     monkeypatch.setitem(sys.modules, module, None)
+    monkeypatch.delitem(sys.modules, f"hexr._cloud.{extra}", raising=False)
     with pytest.raises(InvalidRequestError) as missing:
         use()
     project = tomllib.loads((REPOSITORY / "sdk/python/pyproject.toml").read_text())["project"]
     command = str(missing.value).partition(": ")[2]
     assert shlex.split(command) == ["pip", "install", *project["optional-dependencies"][extra]]
+
+
+@pytest.mark.parametrize("source", ["import its_dependency", "from {module} import its_dependency"])
+@pytest.mark.parametrize(
+    ("module", "use"),
+    [
+        ("openai", partial(ask, provider="openai")),
+        ("boto3", partial(hexr_tool, "aws")),
+        ("opentelemetry", partial(hexr_llm, object())),
+    ],
+)
+def test_a_broken_library_is_not_called_missing(
+    vault: VaultClient, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, source: str, module: str, use: Callable[[], object]
+) -> None:
+    vault.put("K", "v")
+    (tmp_path / f"{module}.py").write_text(source.format(module=module))
+    monkeypatch.syspath_prepend(tmp_path)
+    for name in (module, "hexr._cloud.aws"):
+        monkeypatch.delitem(sys.modules, name, raising=False)
+    with pytest.raises(InvalidRequestError, match=r"cannot be imported: .*its_dependency"):
+        use()

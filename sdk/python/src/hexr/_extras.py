@@ -20,7 +20,24 @@ REQUIREMENTS = {
     "azure": ["azure-cosmos>=4.7,<5", "azure-identity>=1.17,<2", "azure-storage-blob>=12.20,<13", "openai>=2,<4"],
 }
 
+# The modules that the SDK imports from each extra.
+_MODULES = {
+    "openai": ["openai"],
+    "anthropic": ["anthropic"],
+    "otel": ["opentelemetry.instrumentation.genai.openai", "opentelemetry.util.genai", "genai_prices"],
+    "aws": ["boto3"],
+    "gcp": ["google.auth", "google.cloud.bigquery", "google.cloud.pubsub", "google.cloud.storage", "google.genai"],
+    "azure": ["azure.cosmos", "azure.identity", "azure.storage.blob", "openai"],
+}
+
 
 def install_command(extra: str) -> str:
     """Names the extra's packages, because this SDK is not on PyPI: `hexr[extra]` could install somebody else's."""
     return shlex.join(["pip", "install", *REQUIREMENTS[extra]])
+
+
+def explain_import(err: ImportError, extra: str, missing: str = "the client library is missing") -> str:
+    """Recommends installing the extra, unless its library is installed and one of that library's own imports failed."""
+    if isinstance(err, ModuleNotFoundError) and any(f"{module}.".startswith(f"{err.name}.") for module in _MODULES[extra]):
+        return f"{missing}: {install_command(extra)}"
+    return f"an installed library cannot be imported: {err}"

@@ -13,7 +13,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from . import _context, _fork, _identity, _loaded, _span_urls, _telemetry, _threads
-from ._extras import install_command
+from ._extras import explain_import
 from .errors import InvalidRequestError
 
 if TYPE_CHECKING:
@@ -69,9 +69,9 @@ def _observe(required: bool) -> None:
         import genai_prices
 
         _instrument()
-    except ImportError:
+    except ImportError as err:
         if required:
-            raise InvalidRequestError(f"tracing model calls needs extra packages: {install_command('otel')}") from None
+            raise InvalidRequestError(explain_import(err, "otel", "tracing model calls needs extra packages")) from None
         return
     _observed.append(provider)
     provider.add_span_processor(_Annotator(genai_prices))

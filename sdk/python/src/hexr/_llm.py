@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from . import _descriptors, _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
-from ._extras import install_command
+from ._extras import explain_import
 from ._llm_http import on_this_machine, through_broker
 from ._placeholders import any_role_has
 from ._roles.placeholders import placeholder, variable
@@ -248,7 +248,7 @@ class Question:
         if self.placeholder and response is not None and "hexr-broker" in response.headers:  # it takes that off a provider's
             return error(response.json()["error"], self.secret)
         if isinstance(err, ImportError):
-            return InvalidRequestError(f"the client library is missing: {install_command(name)}")
+            return InvalidRequestError(explain_import(err, name))
         if isinstance(err, TypeError):
             argument = _llm_errors.refused_argument(err, self.options)
             return InvalidRequestError(f"the client library does not accept these arguments{argument}")

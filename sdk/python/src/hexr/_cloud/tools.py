@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _context
 from .._api import listed
-from .._extras import install_command
+from .._extras import explain_import
 from .._roles.pools import Job
 from ..errors import AccessDeniedError, InvalidRequestError, NotFoundError
 from .role import Tokens
@@ -62,7 +62,7 @@ def hexr_tool(name: str, region: str | None = None, role: str | None = None, **o
         module = import_module(f".{provider}", __package__)
         return module.client(service, _tokens(provider, role or f"cloud/{provider}"), region, options)
     except ImportError as err:
-        raise InvalidRequestError(f"the client library is missing: {install_command(provider)}") from err
+        raise InvalidRequestError(explain_import(err, provider)) from err
 
 
 def _check_declared(name: str) -> None:
