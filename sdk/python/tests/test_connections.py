@@ -63,12 +63,15 @@ def test_a_bad_response(
 
 
 @pytest.mark.usefixtures("patient")
-def test_a_connection_that_closed_while_idle_is_not_reused(vault: VaultClient) -> None:
+def test_a_connection_that_closed_while_idle_is_not_reused(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
     vault.put("K", "v")
     (connection,) = idle(vault)
     assert connection.is_open()
     connection.stream.raw.shutdown(socket.SHUT_RDWR)
     assert not connection.is_open()
+    monkeypatch.setattr(connection, "send", lambda _: pytest.fail("it was reused"))  # a retry would hide that
+    assert vault.get("K") == "v"
+    assert connection not in idle(vault)
 
 
 def test_a_workload_response_larger_than_the_http2_window(
