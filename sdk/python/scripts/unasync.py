@@ -26,7 +26,7 @@ WORDS = {
     "DefaultAsyncHttpxClient": "DefaultHttpxClient",
     "_tasks": "_threads",
     # What only a docstring says.
-    "It serves one event loop at a time, of asyncio or trio": "Safe over threads, fork and spawn",
+    "Several event loops, of asyncio or trio, may use it at once": "Safe over threads, fork and spawn",
 }
 PATTERNS = [(re.compile(rf"(?<!\w){word}" + ("" if word.endswith(" ") else r"(?!\w)")), new) for word, new in WORDS.items()]
 

@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import weakref
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+import anyio
 import pytest
 import trio
 import uvloop
 
 from hexr import (
     AsyncVaultClient,
+    VaultClient,
     _default,
 )
 from hexr import vault as functions
+from hexr._net.wire import CALLS
+
+from .conftest import eventually
 
 
 @pytest.mark.long
@@ -71,3 +77,46 @@ def test_on_other_loops(become: Callable[..., str], agent: str, run: Callable[..
             return await client.get("K")
 
     assert run(main) == "v"
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize(("cache_ttl", "limit"), [(30, 1), (0, CALLS)], ids=["fetches", "calls"])
+def test_each_loop_has_its_own_limit(
+    vault: VaultClient, monkeypatch: pytest.MonkeyPatch, cache_ttl: int, limit: int
+) -> None:
+    vault.put("K", "v")
+    client, tasks, sent = AsyncVaultClient(cache_ttl=cache_ttl), [], []
+    asyncio.run(client.get("K"))  # starts the cache's watch
+
+    async def never_answer(*_: object) -> None:
+        sent.append(asyncio.get_running_loop())
+        await anyio.sleep_forever()
+
+    async def start_reads() -> int:
+        tasks.extend(asyncio.create_task(client.get("OTHER")) for _ in range(limit + 1))
+        await anyio.wait_all_tasks_blocked()
+        return sent.count(asyncio.get_running_loop())
+
+    monkeypatch.setattr(client._transport, "_try", never_answer)
+    monkeypatch.setattr(client._watcher, "ready", lambda: True)  # so that no task waits for a thread
+    with asyncio.Runner() as first, asyncio.Runner() as second:
+        in_flight = [runner.run(start_reads()) for runner in (first, second, first)]
+    asyncio.run(client.close())
+    assert in_flight == [limit] * 3
+
+
+def test_a_client_keeps_no_closed_loop(vault: VaultClient) -> None:
+    vault.put("K", "v")
+    client = AsyncVaultClient(cache_ttl=30)
+
+    async def read() -> weakref.ref[asyncio.AbstractEventLoop]:
+        assert set(await asyncio.gather(client.get("K"), client.get("K"))) == {"v"}
+        return weakref.ref(asyncio.get_running_loop())
+
+    def is_freed() -> bool:
+        gc.collect()
+        return loop() is None
+
+    loop = asyncio.run(read())
+    eventually(is_freed)
+    asyncio.run(client.close())

@@ -19,7 +19,7 @@ _clients: dict[_Key, VaultClient] = {}
 
 
 class _OfThread(threading.local):
-    """A client serves one event loop at a time, and so does a thread."""
+    """Each thread has its own asynchronous clients."""
 
     def __init__(self) -> None:
         self.clients: dict[_Key, AsyncVaultClient] = {}

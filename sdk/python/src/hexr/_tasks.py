@@ -10,6 +10,7 @@ import importlib
 import inspect
 import math
 import socket
+import weakref
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from typing import Any, TypeVar
@@ -66,6 +67,19 @@ class Semaphore:
 
     def release(self) -> None:
         self._inner.release()
+
+
+class Limit:
+    """A semaphore for each event loop, because a release cannot wake a task on another loop."""
+
+    def __init__(self, value: int) -> None:
+        self._value = value
+        self._in_use: weakref.WeakValueDictionary[object, Semaphore] = weakref.WeakValueDictionary()
+
+    def semaphore(self) -> Semaphore:
+        """The running loop's semaphore. Keep it until its release: once no task refers to it, it is dropped with its loop."""
+        loop = here()
+        return self._in_use.get(loop) or self._in_use.setdefault(loop, Semaphore(self._value))
 
 
 class Event:

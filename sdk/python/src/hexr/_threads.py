@@ -37,6 +37,16 @@ class Lock(threading.Semaphore):
         return self._value == 0
 
 
+class Limit:
+    """One semaphore for all threads."""
+
+    def __init__(self, value: int) -> None:
+        self._semaphore = Semaphore(value)
+
+    def semaphore(self) -> Semaphore:
+        return self._semaphore
+
+
 def sleep(seconds: float) -> None:
     time.sleep(seconds)
 

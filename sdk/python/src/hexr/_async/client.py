@@ -72,7 +72,7 @@ class AsyncVaultClient:
 
     Every method may raise IdentityError, AccessDeniedError, UnavailableError and ThrottledError; all are HexrErrors.
     A client is cheap, because it borrows the connections of its process.
-    It serves one event loop at a time, of asyncio or trio.
+    Several event loops, of asyncio or trio, may use it at once.
     """
 
     def __init__(
@@ -144,7 +144,7 @@ class AsyncVaultClient:
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
             return secret
-        lock, deadline = self._cache.fetch_lock(key), self._transport.tries().deadline
+        lock, deadline = self._cache.fetch_lock(key).semaphore(), self._transport.tries().deadline
         if not await lock.acquire(timeout=max(0.0, deadline - time.monotonic())):
             text = "timed out waiting for concurrent calls that were fetching this secret: try again"
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)

@@ -20,7 +20,7 @@ class AsyncSession:
 
     def __init__(self, addresses: tuple[Address, ...], timeout: float | None, cache_ttl: float, declared: Declared) -> None:
         self.transport = AsyncTransport(cluster.shared(addresses), declared, timeout, _whoami.ask)
-        self.cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
+        self.cache = Cache(cache_ttl, partial(_tasks.Limit, 1))
         self.watcher = CacheWatcher(self.cache, self.transport)
         self.shared_only = SharedOnly(declared, addresses, timeout) if declared.barred else None
         self._monitor: AsyncTransport | None = None

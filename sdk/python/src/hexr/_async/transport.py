@@ -38,8 +38,7 @@ class AsyncTransport(BaseTransport):
         """ask is `_whoami.ask`."""
         super().__init__(cluster, declared, timeout)
         self._ask: Ask = lambda spiffe_id, deadline: ask(spiffe_id, deadline, cluster)
-        self._loop: object = None
-        self._free = _tasks.Semaphore(CALLS)
+        self._calls = _tasks.Limit(CALLS)
         _fork.register(self)
 
     async def call(self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
@@ -48,12 +47,10 @@ class AsyncTransport(BaseTransport):
         if isinstance(request, HexrError):
             raise request
         _fork.notice()
-        if self._loop != (loop := _tasks.here()):
-            self._loop, self._free = loop, _tasks.Semaphore(CALLS)
         tries = self.tries(mutation=bool(request.request_id))
         tries.deadline = min(tries.deadline, deadline)
         while True:
-            free = self._free
+            free = self._calls.semaphore()
             if await free.acquire(timeout=max(0.0, tries.deadline - time.monotonic())):
                 try:
                     result = await self._try(request, tries)
@@ -130,7 +127,7 @@ class AsyncTransport(BaseTransport):
             self.nodes.learn(members)
 
     def forked(self) -> None:
-        self.budget, self._free = Budget(), _tasks.Semaphore(CALLS)
+        self.budget, self._calls = Budget(), _tasks.Limit(CALLS)
 
 
 async def has_new_certificate(err: HexrError, tries: Tries, deadline: float = math.inf) -> bool:

@@ -145,7 +145,7 @@ class VaultClient:
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
             return secret
-        lock, deadline = self._cache.fetch_lock(key), self._transport.tries().deadline
+        lock, deadline = self._cache.fetch_lock(key).semaphore(), self._transport.tries().deadline
         if not lock.acquire(timeout=max(0.0, deadline - time.monotonic())):
             text = "timed out waiting for concurrent calls that were fetching this secret: try again"
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)

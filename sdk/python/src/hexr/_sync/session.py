@@ -21,7 +21,7 @@ class Session:
 
     def __init__(self, addresses: tuple[Address, ...], timeout: float | None, cache_ttl: float, declared: Declared) -> None:
         self.transport = Transport(cluster.shared(addresses), declared, timeout, _whoami.ask)
-        self.cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
+        self.cache = Cache(cache_ttl, partial(_threads.Limit, 1))
         self.watcher = CacheWatcher(self.cache, self.transport)
         self.shared_only = SharedOnly(declared, addresses, timeout) if declared.barred else None
         self._monitor: Transport | None = None

@@ -39,8 +39,7 @@ class Transport(BaseTransport):
         """ask is `_whoami.ask`."""
         super().__init__(cluster, declared, timeout)
         self._ask: Ask = lambda spiffe_id, deadline: ask(spiffe_id, deadline, cluster)
-        self._loop: object = None
-        self._free = _threads.Semaphore(CALLS)
+        self._calls = _threads.Limit(CALLS)
         _fork.register(self)
 
     def call(self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
@@ -49,12 +48,10 @@ class Transport(BaseTransport):
         if isinstance(request, HexrError):
             raise request
         _fork.notice()
-        if self._loop != (loop := _threads.here()):
-            self._loop, self._free = loop, _threads.Semaphore(CALLS)
         tries = self.tries(mutation=bool(request.request_id))
         tries.deadline = min(tries.deadline, deadline)
         while True:
-            free = self._free
+            free = self._calls.semaphore()
             if free.acquire(timeout=max(0.0, tries.deadline - time.monotonic())):
                 try:
                     result = self._try(request, tries)
@@ -131,7 +128,7 @@ class Transport(BaseTransport):
             self.nodes.learn(members)
 
     def forked(self) -> None:
-        self.budget, self._free = Budget(), _threads.Semaphore(CALLS)
+        self.budget, self._calls = Budget(), _threads.Limit(CALLS)
 
 
 def has_new_certificate(err: HexrError, tries: Tries, deadline: float = math.inf) -> bool:
