@@ -54,6 +54,7 @@ type Caller struct {
 	Project    string // TENANT/AGENT, if a project chose the command's identity
 	// Provisioner is the second identity of a console in a context, for the pages about secrets. It may be nil.
 	Provisioner *client.Config
+	Outer       devproject.Outer // see FindOuter
 
 	id     spiffeid.ID       // zero: see Choose
 	client client.Config     // complete, so the environment adds nothing to it
@@ -79,6 +80,7 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	}
 	c := FromFlags(cfg.Flags)
 	if c.Configured {
+		c.Outer = cfg.FindOuter(ctx, c, "run this command outside that run, or put `hexrd run --as %s --` before it")
 		return c, nil
 	}
 	w, err := LoadWorkplace()

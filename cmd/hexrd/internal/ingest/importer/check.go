@@ -26,7 +26,10 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	return p.check(ctx, c, found)
+	if err := p.check(ctx, c, found); err != nil {
+		return err
+	}
+	return p.checkOuter(ctx, c, found)
 }
 
 func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error {

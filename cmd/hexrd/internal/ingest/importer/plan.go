@@ -16,6 +16,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
@@ -38,6 +39,9 @@ type Config struct {
 	MapNames      bool // turn names that are not valid paths into ones that are
 	Replace       bool // add a version to secrets that exist
 	Compare       bool // but not if a calling agent can tell that the value is unchanged
+
+	Outer  devproject.Outer // decides which files may replace values
+	DevDir string           // has the receipts of its hidden keys
 }
 
 // Plan holds the secrets of an import, sorted by path. Each is skipped, is unchanged, has an error, or is pending.
