@@ -17,6 +17,7 @@ func TestPresetNotes(t *testing.T) {
 		{"groq", "", devproject.ProxyOn},
 		{"groq", "--proxy if you use @ai-sdk/groq", devproject.ProxyOff},
 		{"openai", "stream_usage=True", devproject.ProxyOn},
+		{"openai", "or OpenAI's Realtime clients for Node", devproject.ProxyOff},
 		{"postmark", "`hexrd put MY_KEY --broker none`", devproject.ProxyOn},
 		{"postmark", "`hexrd put MY_KEY --broker none`", devproject.ProxyOnly},
 		{"openai", "", devproject.ProxyOnly},
