@@ -65,10 +65,15 @@ func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMem
 	if err != nil {
 		return nil, err
 	}
-	_, _, err = c.replica.decide(ctx, &fsmpb.Access{
+	_, index, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_MemberRemove{MemberRemove: &fsmpb.MemberRemove{NodeId: req.GetNodeId(), Removed: removed}},
 	})
-	// If the log removed the member before, raft may still have it: then only raft's part is left.
+	// If the log removed the member before, raft may still have it: then only raft's part is left. A store that lags would not know.
+	if errors.Is(err, errNotFound) {
+		if err := c.replica.awaitApplied(ctx, index); err != nil {
+			return nil, err
+		}
+	}
 	before := errors.Is(err, errNotFound) && c.replica.state().Member(req.GetNodeId()).GetRemoved()
 	if err != nil && !before {
 		return nil, err

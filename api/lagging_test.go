@@ -20,6 +20,7 @@ import (
 // laggingNode is a follower that has stopped applying entries. The leader still decides its accesses.
 type laggingNode struct {
 	Backend
+	ClusterBackend
 	leader  *fsmtest.Bench
 	applied *fsm.State
 }
@@ -32,6 +33,8 @@ type laggingStore struct {
 func (s laggingStore) State() *fsm.State  { return s.applied }
 func (n laggingNode) Store() Store        { return laggingStore{applied: n.applied} }
 func (n laggingNode) Keys() *seal.Keyring { return n.leader.Keys }
+
+func (laggingNode) CheckRemoval(context.Context, string) (uint64, error) { return 1, nil }
 
 func (laggingStore) WaitApplied(ctx context.Context, _ uint64) error {
 	<-ctx.Done()
@@ -61,6 +64,22 @@ func TestListAtALaggingNode(t *testing.T) {
 		b := fsmtest.New(t, func(k *seal.Keyring) fsmtest.Machine { return fsmtest.NewModel(k) })
 		b.Begin(fsm.KeyReports(b.Keys)...)
 		_, err := laggingNode{leader: b, applied: b.State()}.call(t, fsmtest.Main, hexrv1.Vault_List_FullMethodName, &hexrv1.ListRequest{})
+		if refusalOf(err).Reason != "DEADLINE" {
+			t.Error(err)
+		}
+	})
+}
+
+// TestRepeatedRemovalAtALaggingNode: the log has removed n3, but raft still counts its vote. NOT_FOUND would say that it is gone.
+func TestRepeatedRemovalAtALaggingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := fsmtest.New(t, func(k *seal.Keyring) fsmtest.Machine { return fsmtest.NewModel(k) })
+		b.BeginWithKeys()
+		b.Join("n3")
+		b.Configure("n1", "n2", "n3")
+		node := laggingNode{leader: b, applied: b.State()}
+		b.One(fsmtest.Operator, fsmtest.Remove("n3", 0), fsmpb.Outcome_OUTCOME_GRANTED)
+		_, err := node.call(t, fsmtest.Operator, hexrv1.Cluster_RemoveMember_FullMethodName, &hexrv1.RemoveMemberRequest{NodeId: "n3"})
 		if refusalOf(err).Reason != "DEADLINE" {
 			t.Error(err)
 		}

@@ -74,8 +74,9 @@ func newSessionTestFor(t *testing.T, peer Peer) *sessionTest {
 // newServer makes a server for whom every caller is peer.
 func newServer(t testing.TB, peer Peer, b Backend) *Server {
 	t.Helper()
+	cluster, _ := b.(ClusterBackend)
 	s, err := New(Config{
-		Backend: b, TrustDomain: "hexr.cloud",
+		Backend: b, Cluster: cluster, TrustDomain: "hexr.cloud",
 		PeerFromContext: func(context.Context) Peer { return peer },
 		PeerFromConn:    func(net.Conn) Peer { return peer },
 	})
