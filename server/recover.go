@@ -125,7 +125,10 @@ func (r *Recovery) NodeID() string { return r.identity.nodeID }
 // AskLost calls the other members at their last addresses, and fails if one of them runs. The exception is a node that belongs to
 // no cluster. It waits with an empty disk, so it counts as lost.
 func (r *Recovery) AskLost(ctx context.Context) error {
-	for _, a := range cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (*clusterpb.StatusResponse, error) {
+	presented := cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (string, error) {
+		return presentedID(ctx, m.GetAddress()), nil // first, as in refuseSurvivors
+	})
+	for i, a := range cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (*clusterpb.StatusResponse, error) {
 		return r.peers.Status(ctx, m.GetId(), m.GetAddress())
 	}) {
 		id, addr := a.Member.GetId(), a.Member.GetAddress()
@@ -137,7 +140,7 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 		case !errors.Is(a.Err, refusal.NotReached):
 			return fmt.Errorf("%s is responding at %s, so it is not lost: start this node normally. If there is still no quorum, stop "+
 				"all nodes and recover the most up-to-date one", id, addr)
-		case presentedID(ctx, addr) == fsm.NodeSPIFFEID(r.identity.td.Name(), id):
+		case presented[i].Value == fsm.NodeSPIFFEID(r.identity.td.Name(), id):
 			return fmt.Errorf("%s is running at %s, so it is not lost, but it cannot connect to this node: check that both certificates are "+
 				"valid, and that both trust bundles have the other's CA", id, addr)
 		}

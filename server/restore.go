@@ -143,7 +143,9 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, from BackupS
 func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity, auditKey ed25519.PrivateKey) (err error) {
 	peers := commandPeers(identity, cluster.Epoch{}, auditKey)
 	defer func() { err = errors.Join(err, peers.Close()) }()
-	for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
+	// Certificates come first. Otherwise a pod that appears between the two steps would look like one that cannot be asked.
+	presented := cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (string, error) { return presentedID(ctx, addr), nil })
+	for i, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
 		return peers.Status(ctx, "", addr)
 	}) {
 		const override = "To restore anyway, stop that node; for a drill, remove it from the join setting"
@@ -151,7 +153,7 @@ func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity
 		case errors.Is(a.Err, refusal.WrongCluster): // members say so to a node without a cluster
 			return fmt.Errorf("a node with its data is running at %s and may have writes newer than the backup (`hexrd recover` there shows when "+
 				"its log ends). %s", a.Member, override)
-		case errors.Is(a.Err, refusal.NotReached) && strings.HasPrefix(presentedID(ctx, a.Member), fsm.NodeSPIFFEID(identity.td.Name(), "")):
+		case errors.Is(a.Err, refusal.NotReached) && strings.HasPrefix(presented[i].Value, fsm.NodeSPIFFEID(identity.td.Name(), "")):
 			return fmt.Errorf("a node is running at %s, but cannot be asked whether it has data: check that both certificates are valid, "+
 				"and that both trust bundles have the other's CA. %s", a.Member, override)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -97,7 +98,9 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	if st, err := u.Client("/hexr/operator/ann", "n1").Status(ctx); err != nil || st.GetWarning() != "" {
 		t.Errorf("the question has disturbed that node: %v, %v", st, err)
 	}
-	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup), opener); err != nil {
+	beside = *cfg
+	beside.Join = []string{cfg.Bind, lateAddress(t, cfg.Bind)}
+	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-opened; err != nil {
@@ -268,6 +271,27 @@ func slowWayTo(t *testing.T, addr string, hold func()) string {
 			if out, err := net.Dial("tcp", addr); err == nil {
 				go pass(out, in)
 				go pass(in, out)
+			}
+		}
+	}()
+	return l.Addr().String()
+}
+
+// lateAddress leads to a node from the second connection on, like the name of a pod that is just starting.
+func lateAddress(t *testing.T, node string) string {
+	t.Helper()
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		if first, err := l.Accept(); err == nil {
+			_ = first.Close()
+		}
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			if out, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", node); err == nil {
+				go duplex.Join(t.Context(), in, out)
 			}
 		}
 	}()
