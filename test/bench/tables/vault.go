@@ -81,6 +81,9 @@ func (r *run) besideVault(ctx context.Context, program string) (_ report, err er
 	if err := theirs.fill(ctx); err != nil {
 		return report{}, err
 	}
+	if err := r.compareBusiest(ctx, ours, theirs, vault); err != nil {
+		return report{}, err
+	}
 	for _, l := range kvLoads {
 		if err := r.alternate(ctx, r.loadKV("hexrd", ours, l), r.loadKV("Vault", theirs, l)); err != nil {
 			return report{}, err
@@ -124,6 +127,6 @@ func (r *run) vaultReport(version string) report {
 		result.chart = append(result.chart, rates)
 		result.rows = append(result.rows, r.rate(l.name, ours).against("Vault: "+number(rates.vault)+" /s", r.ratios(ours, theirs)...))
 	}
-	result.rows = append(result.rows, row{Name: "client errors, hexrd and Vault", Value: float64(r.errors)}.atMost(0))
+	result.rows = append(result.rows, r.busiestRow(), row{Name: "client errors, hexrd and Vault", Value: float64(r.errors)}.atMost(0))
 	return result
 }
