@@ -104,7 +104,10 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 // withPlan checks entries against the command's cluster and scope.
 func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config, do func(context.Context, *client.Client, *importer.Plan) error) error {
 	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
-		cfg.Scope, cfg.Outer, cfg.DevDir = scope, called(cmd).Outer, calledDevDir(cmd)
+		cfg.Scope = scope
+		if !cmd.Flags().Changed("agent") { // that names the agent, as --as does for a run
+			cfg.Outer, cfg.DevDir = called(cmd).Outer, calledDevDir(cmd)
+		}
 		plan := importer.NewPlan(entries, cfg)
 		if err := plan.Check(ctx, c); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)

@@ -41,6 +41,7 @@ func TestImportInsideAnOuterRun(t *testing.T) {
 	runSteps(t, newLaptop(t), []projectStep{
 		{"shop", `printf 'DB=shop\nOPENAI_API_KEY=sk-shop-1234567890\n' >.env; hexrd run --import .env --proxy=only true`, "hidden from"},
 		{"shop/web", inShop + `printf 'DB=web\nNEW=1\n' >.env; ` + inWeb, "replace DB" + refused},
+		{"shop/web", inShop + "inside web run true | grep -c -e NEW -e DB || true", "^0\n$"}, // no advice leads around the refusal
 		{"shop/web", inShop + "inside web run --import ../.env --import .env true || echo $?", "replace DB" + refused},
 		{"shop/web", inShop + "inside web import .env || echo $?", "replace DB" + refused},
 		{"shop/web", inShop + `echo '{"DB":"web"}' | inside web import --from json - --replace || echo $?`, "replace DB" + refused},
@@ -50,11 +51,23 @@ func TestImportInsideAnOuterRun(t *testing.T) {
 		{"shop/web", inShop + "cp ../.env .; echo NEW=1 >>.env; inside web run --import .env printenv NEW", "2 unchanged.*\n1\n$"},
 		{"shop/web", inShop + "echo DB=edited >../.env; ln -s ../.env link; inside web run --import link printenv DB", "\nedited\n$"},
 		{"shop", inShop + "echo DB=root >other; inside . run --import other printenv DB", "\nroot\n$"},
+		{"shop", inShop + "echo DB=again >other; inside web run --import ../other printenv DB", "\nagain\n$"},
+		{"shop/web", inShop + "echo DB=named >.env; inside web import .env --agent dev/shop; hexrd get DB", "\nnamed$"},
 		{"shop/web", inShop + "echo DB=meant >.env; inside web run --as dev/shop --import .env printenv DB", "\nmeant\n$"},
 
 		// Follow the error's advice.
 		{"shop/web", inShop + "echo DB=web >.env; hexrd run --import .env true; " + inWeb, "--as dev/web.*replace DB" + refused},
 		{"shop", inShop + "inside web run --as dev/web --import .env printenv DB; hexrd get DB", "\nweb\n.*\nmeant$"},
+	})
+}
+
+func TestImportInsideARewrittenProject(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	runSteps(t, newLaptop(t), []projectStep{
+		{"shop", `printf 'DB=shop\nOPENAI_API_KEY=sk-shop-1234567890\n' >.env; hexrd run --import .env --proxy=only --rewrite true`, "hidden from"},
+		{"shop/web", inShop + "echo DB=web >.env; inside web run --import .env true || echo $?", "replace DB of dev/shop.*\n2\n$"},
+		{"shop/web", inShop + "echo DB=shop >.env; inside web run --import .env true", "1 added"},
 	})
 }
 
@@ -74,6 +87,6 @@ func TestMonorepoRecipe(t *testing.T) {
 	}
 	runSteps(t, newLaptop(t), append(steps, []projectStep{
 		{"shop/web", inShop + "! inside web run --as dev/web printenv SHARED", "^$"},
-		{"shop/web", "mv ~/shop.env ../.env; mv ~/web.env .env; hexrd run --import ../.env --import .env printenv SHARED DATABASE_URL", "\n1\npostgres://localhost/web\n$"},
+		{"shop/web", "hexrd run --import ~/shop.env --import ~/web.env -- true; hexrd run printenv SHARED DATABASE_URL", "\n1\npostgres://localhost/web\n$"},
 	}...))
 }

@@ -52,3 +52,13 @@ func (o Outer) Accepts(file string) bool {
 	}
 	return false
 }
+
+// Rewritten returns the paths of the agent's files that hold placeholders. Their other values are not in the cluster.
+func (o Outer) Rewritten() (files []string) {
+	for _, p := range o.own {
+		for _, file := range p.Rewritten {
+			files = append(files, filepath.Join(p.Path(), file))
+		}
+	}
+	return files
+}
