@@ -27,7 +27,7 @@ import (
 )
 
 // row is a class of known vulnerability: what is tried, and what answers.
-// docs/attacks.md is the same table.
+// docs/attacks.md is the same table, without the names.
 type row struct {
 	name, tried, answers string
 	run                  func(*attack)
@@ -142,10 +142,10 @@ func TestAttackTable(t *testing.T) {
 				t.Errorf("two rows are named %s", r.name)
 			}
 			names[r.name] = true
-			want += fmt.Sprintf("| `%s` | %s | %s |\n", r.name, r.tried, r.answers)
+			want += fmt.Sprintf("| %s | %s |\n", r.tried, r.answers)
 		}
 	}
-	_, table, _ := strings.Cut(string(data), "|---|---|---|\n")
+	_, table, _ := strings.Cut(string(data), "|---|---|\n")
 	if got, _, _ := strings.Cut(table, "\n\n"); strings.TrimSpace(got) != strings.TrimSpace(want) {
 		t.Errorf("docs/attacks.md is not the suite's table, which is:\n%s", want)
 	}

@@ -14,7 +14,7 @@ var (
 	namedTest = regexp.MustCompile("`((?:Test|Fuzz|Benchmark)[A-Z]\\w*)(?:/[\\w-]+)?`|`(test_\\w+\\.py)`")
 )
 
-// TestDocsNameTests: docs/attacks.md names the tests that show each protection. A test that was renamed or
+// TestDocsNameTests: README.md and the manual name the tests that show their claims. A test that was renamed or
 // removed leaves a claim that nothing shows.
 func TestDocsNameTests(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestDocsNameTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	named := 0
-	for _, page := range pages {
+	for _, page := range append(pages, "README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
