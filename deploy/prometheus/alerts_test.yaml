@@ -106,7 +106,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd}
             exp_annotations:
-              summary: The certificate of a node, an operator or a service expires within 30 days.
+              summary: The certificate of a node, an operator or a service has less than 30 days and less than a quarter of its lifetime left.
               description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
       - eval_time: 20m
         alertname: HexrdIssuerKeysStale

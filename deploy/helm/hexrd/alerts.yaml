@@ -100,7 +100,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: The certificate of a node, an operator or a service expires within 30 days.
+          summary: The certificate of a node, an operator or a service has less than 30 days and less than a quarter of its lifetime left.
           description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
 
       - alert: HexrdIssuerKeysStale
