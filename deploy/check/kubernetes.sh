@@ -42,7 +42,7 @@ git -C ../.. archive be20b319 deploy/helm | tar -x -C "$dir" # 0.5.0
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
 # The manual's federation outlasts an upgrade.
-eval "$(grep 'kubectl patch clusterspiffeid' ../../docs/identities.md)"
+eval "$(grep 'kubectl patch clusterspiffeid/hexrd-node' ../../docs/identities.md)"
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'provisioners={acme}' >/dev/null
 [ "$(kubectl get clusterspiffeid/hexrd-node --output 'jsonpath={.spec.federatesWith[0]}')" = partner.example ]
 helm uninstall hexrd --namespace first
