@@ -33,12 +33,12 @@ func TestRow(t *testing.T) {
 		calls calls
 		want  string
 	}{
-		"healthy":         {quick, "passed | 0 of 450 | 0 | 0 | 0 s | 0 s | 10 ms"},
-		"one hiccup":      {gets(0, 30*s, 30*s+ms, 510*ms, history.OK), "passed | 0 of 445 | 0 | 0 | 0 s | 0 s | 10 ms"},
-		"early failure":   {gets(0, 0, s, 6*s, history.Unknown), "passed | 1 of 391 | 0 | 1 | 6 s | 0 s | 10 ms"},
+		"healthy":         {quick, "no late call failed | 0 of 450 | 0 | 0 | 0 s | 0 s | 10 ms"},
+		"one hiccup":      {gets(0, 30*s, 30*s+ms, 510*ms, history.OK), "no late call failed | 0 of 445 | 0 | 0 | 0 s | 0 s | 10 ms"},
+		"early failure":   {gets(0, 0, s, 6*s, history.Unknown), "no late call failed | 1 of 391 | 0 | 1 | 6 s | 0 s | 10 ms"},
 		"late failure":    {gets(0, grace, grace+ms, 10*ms, history.Refused), "**failed: availability** | 1 of 450 | 1 | 0 | 20 s"},
 		"no late call":    {gets(0, 0, s, Length, history.OK), "**failed: availability** | 0 of 1 | 0 | 1 | never | 0 s | no call"},
-		"one slow client": {append(gets(0, 0, Length, 410*ms, history.OK), quick...), "passed | 0 of 540 | 0 | 0 | never | 0 s | 410 ms"},
+		"one slow client": {append(gets(0, 0, Length, 410*ms, history.OK), quick...), "no late call failed | 0 of 540 | 0 | 0 | never | 0 s | 410 ms"},
 	} {
 		row := Row{Case: Case{demands: []demand{recovers}}, Observed: Observed{calls: c.calls}}
 		row.Results = []check.Result{row.Case.Check(row.Observed)}
@@ -72,7 +72,7 @@ func TestLeadership(t *testing.T) {
 			}
 		}
 		l, err := readLeadership(logs, "n1", start)
-		kept, elected := keepsLeader(Observed{leadership: l}) == nil, elects(Observed{leadership: l}) == nil
+		kept, elected := keepsLeader.check(Observed{leadership: l}) == nil, elects.check(Observed{leadership: l}) == nil
 		if err != nil || len(l.elections) != c.elections || kept != c.keeps || elected != c.elects {
 			t.Errorf("%s: %+v, kept: %t, elected: %t, %v", name, l, kept, elected, err)
 		}

@@ -16,23 +16,35 @@ type Observed struct {
 	leadership leadership
 }
 
-// demand returns an error if the cluster fell short.
-type demand func(Observed) error
+// demand is what a case asks of the cluster.
+type demand struct {
+	met   string               // the table's result
+	check func(Observed) error // fails if the cluster fell short
+}
+
+var (
+	recovers    = demand{"no late call failed", lateCallsAnswered}
+	neverFails  = demand{"no call failed", callsAnswered}
+	elects      = demand{"a leader was elected", electedInTime}
+	keepsLeader = demand{"the leader stayed", leaderStayed}
+)
 
 // Check reports the demands of the case that the cluster missed.
 func (c Case) Check(o Observed) check.Result {
 	r := check.Result{Name: "availability", Checked: len(o.calls)}
 	for _, d := range c.demands {
-		if err := d(o); err != nil {
+		if err := d.check(o); err != nil {
 			r.Problems = append(r.Problems, err.Error())
 		}
 	}
 	return r
 }
 
-func recovers(o Observed) error { return allAnswered(o.calls.where(late), "calls after "+short(grace)) }
+func lateCallsAnswered(o Observed) error {
+	return allAnswered(o.calls.where(late), "calls after "+short(grace))
+}
 
-func neverFails(o Observed) error { return allAnswered(o.calls, "calls") }
+func callsAnswered(o Observed) error { return allAnswered(o.calls, "calls") }
 
 func allAnswered(c calls, what string) error {
 	if len(c) == 0 {
@@ -45,14 +57,14 @@ func allAnswered(c calls, what string) error {
 	return nil
 }
 
-func elects(o Observed) error {
+func electedInTime(o Observed) error {
 	if won := o.leadership.elections; len(won) == 0 || won[0] > electionLimit {
 		return fmt.Errorf("no leader was elected within %s", short(electionLimit))
 	}
 	return nil
 }
 
-func keepsLeader(o Observed) error {
+func leaderStayed(o Observed) error {
 	if o.leadership.lost || len(o.leadership.elections) > 0 {
 		return errors.New("the leader stepped down")
 	}

@@ -22,7 +22,7 @@ type Row struct {
 	Results  []check.Result // of all checkers; none: the case could not be run
 }
 
-// Table returns the rows in Markdown. docs/reliability.md explains the columns.
+// Table returns the rows in Markdown. jepsen/AVAILABILITY.md explains the columns.
 func Table(rows []Row) string {
 	lines := []string{markdown(columns...), strings.Repeat("|---", len(columns)) + "|"}
 	for _, r := range rows {
@@ -58,9 +58,13 @@ func (r Row) result() string {
 	case len(checkers) > 0:
 		return "**failed: " + strings.Join(checkers, ", ") + "**"
 	case len(r.Case.demands) == 0:
-		return "reported"
+		return "nothing demanded"
 	}
-	return "passed"
+	var met []string
+	for _, d := range r.Case.demands {
+		met = append(met, d.met)
+	}
+	return strings.Join(met, ", ")
 }
 
 func markdown(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |" }
