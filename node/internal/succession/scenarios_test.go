@@ -81,13 +81,16 @@ func (s *scenario) read(line string) {
 		return
 	}
 	for sentence := range strings.SplitSeq(strings.TrimSuffix(line, "."), ". ") {
-		s.unchecked = true
 		s.apply(sentence)
+		s.unchecked = true
 	}
 }
 
 func (s *scenario) apply(sentence string) {
 	if m := regexp.MustCompile(`^There (?:is|are) ([1-9]) voters?$`).FindStringSubmatch(sentence); m != nil {
+		if s.unchecked || s.now > 0 {
+			s.t.Fatalf("%s: the number of voters must come first", s.place)
+		}
 		s.setVoters(s.number(m[1]))
 		return
 	}
@@ -127,7 +130,8 @@ func (s *scenario) phrases(n *node) map[string]func([]string) {
 		`'s port is closed`:         set(&n.portClosed),
 		`'s writes take (.+)`:       func(m []string) { n.nextWrite = always(s.duration(m[0])) },
 		`'s next write takes (.+)`: func(m []string) {
-			n.nextWrite = func() time.Duration { n.nextWrite = nil; return s.duration(m[0]) }
+			usual := n.nextWrite
+			n.nextWrite = func() time.Duration { n.nextWrite = usual; return s.duration(m[0]) }
 		},
 		` stalls for (.+) at one write in (\d+)`: func(m []string) { n.nextWrite = stalls(s.chance, s.duration(m[0]), s.number(m[1])) },
 	}
@@ -136,6 +140,9 @@ func (s *scenario) phrases(n *node) map[string]func([]string) {
 // stop does what a transfer without a target does.
 func (s *scenario) stop(n *node) {
 	own := s.status(n)
+	if !own.Leads {
+		s.t.Fatalf("%s: only the leader can stop; pause a follower instead", s.place)
+	}
 	s.run(Tick)
 	if best := Best(s.ask(own)); best.ID != "" {
 		s.handOver(Facts{Self: own}, Decision{Successor: best.ID})
