@@ -10,8 +10,8 @@ bench-tables: build
 	$(GO) build -o $(TOOLS)/bench-tables ./test/bench/tables
 
 .PHONY: bench
-bench: bench-tables ## Measure the standard table into docs/performance.md and OUT (FULL=1: the large store)
-	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
+bench: bench-tables ## Measure the standard table into test/bench/RESULTS.md and OUT (FULL=1: the large store)
+	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page test/bench/RESULTS.md --out $(OUT)
 
 .PHONY: bench-release
 bench-release: $(TOOLS)/releases/234c1b50/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.8.0's; a release needs ratios of at least 0.95 (needs strace)
@@ -21,34 +21,34 @@ bench-release: $(TOOLS)/releases/234c1b50/hexrd bench-tables ## Print the rates 
 	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
 .PHONY: bench-vault
-bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into docs/performance.md and its chart (needs Linux, strace and micromamba)
-	$(ISOLATED) $(TOOLS)/bench-tables vault --vault $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-vault.json $(FLAGS)
-	$(ISOLATED) $(SLOW_SYNCS) $(TOOLS)/bench-tables vault --vault $< --section vault-2ms --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-vault-2ms.json $(FLAGS)
+bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into test/bench/RESULTS.md and its chart (needs Linux, strace and micromamba)
+	$(ISOLATED) $(TOOLS)/bench-tables vault --vault $< --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-vault.json $(FLAGS)
+	$(ISOLATED) $(SLOW_SYNCS) $(TOOLS)/bench-tables vault --vault $< --section vault-2ms --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-vault-2ms.json $(FLAGS)
 
 $(TOOLS)/vault-server/bin/vault:
 	micromamba create -y -q -p $(TOOLS)/vault-server -c conda-forge vault=2.0.1
 
 .PHONY: bench-etcd
-bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
+bench-etcd: bench-tables ## Measure etcd beside hexrd into test/bench/RESULTS.md
 	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
-	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
+	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-broker
-bench-broker: bench-tables ## Measure brokered requests beside direct ones, into docs/performance.md
-	$(TOOLS)/bench-tables broker --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
+bench-broker: bench-tables ## Measure brokered requests beside direct ones, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables broker --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-broker.json
 
 .PHONY: bench-start
-bench-start: $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside dotenv run, into docs/performance.md
-	$(TOOLS)/bench-tables start --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-start.json
+bench-start: $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside dotenv run, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables start --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-start.json
 
 .PHONY: bench-failover
 bench-failover: FAILOVERS ?= 100
-bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into docs/performance.md (needs root, haproxy and iptables)
-	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-failover.json
+bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into test/bench/RESULTS.md (needs root, haproxy and iptables)
+	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-failover.json
 
 # The nodes of a fleet have fixed addresses behind one name.
 FLEET = $(ISOLATED) sh -c 'mount --bind test/bench/replicas/hosts /etc/hosts && exec "$$@"' sh $(TOOLS)/bench-tables
-FLEET_REPORT = --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/$@.json $(FLAGS)
+FLEET_REPORT = --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/$@.json $(FLAGS)
 
 .PHONY: bench-replicas bench-fleet bench-fleet-python bench-fleet-released bench-fleet-lone
 bench-replicas: bench-tables
@@ -58,7 +58,7 @@ $(TOOLS)/bench-replicas-released: $(TOOLS)/releases/234c1b50/hexrd test/bench/re
 	cp -R test/bench/replicas $(<D)/tree/test/bench
 	cd $(<D)/tree && $(GO) build -buildvcs=false -o $@ ./test/bench/replicas
 
-bench-fleet: bench-replicas ## Restart, pause and kill nodes under 2,800 watching Go clients, into docs/performance.md (needs Linux)
+bench-fleet: bench-replicas ## Restart, pause and kill nodes under 2,800 watching Go clients, into test/bench/RESULTS.md (needs Linux)
 	$(FLEET) fleet $(FLEET_REPORT)
 
 bench-fleet-python: bench-tables $(VENV)/sdk ## Measure bench-fleet with 800 Python workers
@@ -71,20 +71,20 @@ bench-fleet-lone: bench-replicas $(TOOLS)/bench-replicas-released ## Measure a G
 	$(FLEET) lone --commit $(COMMIT) --out $(TOOLS)/$@.json $(FLAGS)
 
 .PHONY: bench-streams
-bench-streams: bench-tables ## Measure the memory of 200 brokered streams with large request bodies, into docs/performance.md
-	$(TOOLS)/bench-tables streams --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-streams.json
+bench-streams: bench-tables ## Measure the memory of 200 brokered streams with large request bodies, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables streams --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-streams.json
 
 .PHONY: bench-growth
 bench-growth: bench-tables bench-disk bench-audit ## Measure how costs grow with secrets, agents, versions and audit rows
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --out $(TOOLS)/bench-growth.json
 
 .PHONY: bench-audit
-bench-audit: bench-tables ## Measure audit queries and summaries at 300,000 and 3 million rows, into docs/performance.md
-	$(TOOLS)/bench-tables audit --rounds 21 --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-audit.json
+bench-audit: bench-tables ## Measure audit queries and summaries at 300,000 and 3 million rows, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables audit --rounds 21 --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-audit.json
 
 .PHONY: bench-catchup
-bench-catchup: bench-tables ## Measure a follower's return after 100,000 missed entries, into docs/performance.md
-	$(TOOLS)/bench-tables catchup --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-catchup.json
+bench-catchup: bench-tables ## Measure a follower's return after 100,000 missed entries, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables catchup --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-catchup.json
 
 .PHONY: bench-disk
 bench-disk: bench-tables ## Measure disk use over simulated weeks with an archived audit

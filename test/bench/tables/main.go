@@ -1,4 +1,4 @@
-// Command tables measures the tables of docs/performance.md, each on a cluster of its own,
+// Command tables measures the tables of test/bench/RESULTS.md, each on a cluster of its own,
 // beside Vault, etcd or what the machine can do at most. The targets in test/bench.mk run it.
 package main
 
@@ -20,7 +20,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
+	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of test/bench/RESULTS.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
 		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newReleaseKVCommand(),
 		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand(), newAuditCommand())

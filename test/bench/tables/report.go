@@ -75,7 +75,7 @@ func number(f float64) string {
 
 // report of a run.
 type report struct {
-	section string // of docs/performance.md
+	section string // of test/bench/RESULTS.md
 	commit  string
 	text    string // a sentence on how it was run
 	rows    []row
