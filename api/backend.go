@@ -16,7 +16,8 @@ import (
 // Backend is the node behind the API. If an error of it is or wraps a *refusal.Error, the caller gets
 // that unchanged.
 type Backend interface {
-	// Do puts accesses through the log. It returns a result for each, and their raft index.
+	// Do puts accesses through the log. It returns a result for each, and their raft index. Results that come with an
+	// error hold only the sizes of values that the leader has read.
 	Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error)
 	// Store is nil as long as the node belongs to no cluster.
 	Store() Store

@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/hangup"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -33,10 +34,11 @@ func (v *vaultService) Get(ctx context.Context, req *hexrv1.GetRequest) (*hexrv1
 const getTimeout = 30 * time.Second
 
 // decideGets puts gets through the log, and charges the caller for the values that it grants. It waits even if the caller hangs up:
-// the leader reads and sends those values anyway, and the caller must not get that work for free.
+// the leader reads and sends those values anyway, and the caller must not get that work for free. Only a node with a backlog drops
+// such gets, before it proposes them.
 func (v *vaultService) decideGets(ctx context.Context, gets []*fsmpb.Access) ([]*fsmpb.Result, error) {
 	c := callOf(ctx)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), getTimeout)
+	ctx, cancel := hangup.Outlast(ctx, getTimeout)
 	defer cancel()
 	decided, index, err := v.replica.Do(ctx, gets)
 	size := 0

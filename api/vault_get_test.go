@@ -40,16 +40,19 @@ func TestBatchIsRetriedAsAWhole(t *testing.T) {
 }
 
 // slowLeader is a node whose leader grants large values, but only after the caller has hung up.
-type slowLeader struct{ member }
+type slowLeader struct {
+	member
+	err error // comes with the results
+}
 
-func (slowLeader) Do(ctx context.Context, accesses []*fsmpb.Access) (results []*fsmpb.Result, index uint64, err error) {
+func (l slowLeader) Do(ctx context.Context, accesses []*fsmpb.Access) (results []*fsmpb.Result, index uint64, err error) {
 	for range accesses {
 		results = append(results, fsmpb.Granted(&fsmpb.Result_Secret{Secret: &fsmpb.Secret{Size: 64 << 20}}))
 	}
 	if ctx.Err() != nil {
 		return nil, 0, ctx.Err()
 	}
-	return results, 1, nil
+	return results, 1, l.err
 }
 
 // TestHangingUpSavesNothing: the leader reads and sends a value even if its caller has gone, so that counts for the caller's rate.
@@ -61,15 +64,17 @@ func TestHangingUpSavesNothing(t *testing.T) {
 		hexrv1.Vault_Get_FullMethodName:      &hexrv1.GetRequest{Path: "k"},
 		hexrv1.Vault_BatchGet_FullMethodName: &hexrv1.BatchGetRequest{Paths: []string{"k"}},
 	} {
-		calls := newServer(t, peer, slowLeader{}).calls
-		permit, _, err := calls.beginCall(peer)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _, _ = calls.invoke(gone, peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
-		permit.Release()
-		if _, _, err := calls.beginCall(peer); err == nil {
-			t.Errorf("%s cost nothing", method)
+		for _, failure := range []error{nil, context.DeadlineExceeded} {
+			calls := newServer(t, peer, slowLeader{err: failure}).calls
+			permit, _, err := calls.beginCall(peer)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _, _ = calls.invoke(gone, peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
+			permit.Release()
+			if _, _, err := calls.beginCall(peer); err == nil {
+				t.Errorf("%s cost nothing, with the error %v", method, failure)
+			}
 		}
 	}
 }

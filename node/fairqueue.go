@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
+	"github.com/hexrdev/hexrd/internal/hangup"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -18,9 +21,11 @@ const (
 
 // fairQueue holds the calls that wait to be proposed. It has a queue for each caller and
 // serves them round robin, so that a caller with one call does not wait behind a caller
-// with thousands. It is safe for concurrent use; one goroutine waits and takes.
+// with thousands. backlog.go says what it does under overload.
+// It is safe for concurrent use; one goroutine waits and takes.
 type fairQueue struct {
 	capacity int
+	backlog  *backlog
 
 	mu       sync.Mutex
 	byCaller map[string][]*call
@@ -29,8 +34,8 @@ type fairQueue struct {
 	wake     chan struct{}
 }
 
-func newFairQueue(capacity int) *fairQueue {
-	return &fairQueue{capacity: capacity, byCaller: map[string][]*call{}, wake: make(chan struct{}, 1)}
+func newFairQueue(capacity int, b *backlog) *fairQueue {
+	return &fairQueue{capacity: capacity, backlog: b, byCaller: map[string][]*call{}, wake: make(chan struct{}, 1)}
 }
 
 // push returns false if the queue is full.
@@ -73,10 +78,14 @@ func (q *fairQueue) isEmpty() bool {
 // takeBatch takes the calls that wait, within the limits of one entry. It drops calls whose callers gave up:
 // they were not proposed.
 func (q *fairQueue) takeBatch() []*call {
+	now := time.Now()
+	if q.dropAbandoned(now) {
+		q.backlog.recordDrop(now)
+	}
 	var batch []*call
 	count, bytes := 0, 0
 	for count < maxBatchCount && bytes < maxBatchBytes {
-		c := q.take()
+		c := q.take(now)
 		if c == nil {
 			break
 		}
@@ -91,8 +100,39 @@ func (q *fairQueue) takeBatch() []*call {
 	return batch
 }
 
+// dropAbandoned drops the overdue calls whose callers have left, and reports whether there were any.
+func (q *fairQueue) dropAbandoned(now time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	before := q.size
+	for _, caller := range q.callers {
+		calls := q.byCaller[caller]
+		if !calls[0].overdue(now) {
+			continue
+		}
+		kept := calls[:0]
+		for _, c := range calls {
+			if c.overdue(now) && hangup.Left(c.ctx) {
+				c.done <- decision{err: errDropped}
+				q.size--
+			} else {
+				kept = append(kept, c)
+			}
+		}
+		clear(calls[len(kept):])
+		if q.byCaller[caller] = kept; len(kept) == 0 {
+			delete(q.byCaller, caller)
+		}
+	}
+	if q.size == before {
+		return false
+	}
+	q.callers = slices.DeleteFunc(q.callers, func(caller string) bool { return q.byCaller[caller] == nil })
+	return true
+}
+
 // take returns the next call; nil: none waits.
-func (q *fairQueue) take() *call {
+func (q *fairQueue) take(now time.Time) *call {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.callers) == 0 {
@@ -101,11 +141,15 @@ func (q *fairQueue) take() *call {
 	caller := q.callers[0]
 	q.callers = q.callers[1:]
 	calls := q.byCaller[caller]
-	next := calls[0]
-	calls[0] = nil
+	at, rest := 0, calls[1:]
+	if calls[0].overdue(now) && q.backlog.droppedWithin(newestFirstFor, now) {
+		at, rest = len(calls)-1, calls[:len(calls)-1]
+	}
+	next := calls[at]
+	calls[at] = nil
 	q.size--
-	if len(calls) > 1 {
-		q.byCaller[caller] = calls[1:]
+	if len(rest) > 0 {
+		q.byCaller[caller] = rest
 		q.callers = append(q.callers, caller)
 	} else {
 		delete(q.byCaller, caller)

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestFairQueue: callers take turns, in the order of their own items, and nothing
 // is lost or taken beyond the bound.
 func TestFairQueue(t *testing.T) {
 	t.Parallel()
-	q := newFairQueue(6)
+	q := newFairQueue(6, &backlog{})
 	names := map[*call]string{}
 	push := func(caller string, n int) bool {
 		it := &call{}
@@ -26,7 +27,7 @@ func TestFairQueue(t *testing.T) {
 		t.Fatal("the bound is not 6")
 	}
 	var got []string
-	for it := q.take(); it != nil; it = q.take() {
+	for it := q.take(time.Now()); it != nil; it = q.take(time.Now()) {
 		if got = append(got, names[it]); len(got) == 3 && !push("a", 1) {
 			t.Fatal("no room after three were taken")
 		}
@@ -34,7 +35,7 @@ func TestFairQueue(t *testing.T) {
 	if want := "flood0 a0 b0 flood1 a1 flood2 flood3"; strings.Join(got, " ") != want {
 		t.Fatalf("%v, want %s", got, want)
 	}
-	if q.take() != nil || len(q.byCaller) != 0 || q.size != 0 {
+	if q.take(time.Now()) != nil || len(q.byCaller) != 0 || q.size != 0 {
 		t.Fatal("the queue is not empty")
 	}
 }

@@ -44,6 +44,7 @@ type Node struct {
 	runner    *raftRunner
 	leader    *leaderBatcher
 	follower  *followerBatcher
+	backlog   *backlog
 	catchUp   *catchUp
 	survey    *survey
 	findings  *findings
@@ -157,9 +158,10 @@ func (n *Node) connectParts() {
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
 		fail: n.tasks.Fail, isMember: disk.isMember, isRemoved: disk.isRemoved,
 	}
-	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued)}
+	n.backlog = newBacklog(n.cfg.Logger)
+	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog)}
 	n.leader = &leaderBatcher{
-		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(maxQueued),
+		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog),
 		clock:   leaderClock{newClock(n.cfg.Now), n.members, peers},
 		appends: appends, handover: n.handover, pending: &n.machine.pending,
 	}

@@ -30,6 +30,7 @@ type call struct {
 	ctx      context.Context
 	accesses []*fsmpb.Access
 	bytes    int
+	queued   time.Time
 	done     chan decision // buffered: whoever decides never waits for the caller
 }
 
@@ -42,7 +43,7 @@ type decision struct {
 }
 
 func newCall(ctx context.Context, accesses []*fsmpb.Access) *call {
-	c := &call{ctx: ctx, accesses: accesses, done: make(chan decision, 1)}
+	c := &call{ctx: ctx, accesses: accesses, queued: time.Now(), done: make(chan decision, 1)}
 	for _, a := range accesses {
 		c.bytes += proto.Size(a)
 	}
@@ -76,6 +77,8 @@ type proposer struct {
 
 // Do puts accesses through the log, and returns a result for each and the raft index of their entry. If it is certain that nothing was
 // applied and another leader may succeed, Do retries for up to leaderTimeout. It never retries after refusal.UnknownOutcome.
+//
+// If reads were granted too late and then failed, the error comes with results that hold only the values' sizes, for charging the caller.
 func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
 	if len(accesses) == 0 || len(accesses) > maxBatchCount {
 		return nil, 0, invalidProposal(fmt.Sprintf("it has %d accesses", len(accesses)))
@@ -92,10 +95,18 @@ func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.R
 	if d.err == nil && allStale(d.results) && p.store.WaitApplied(ctx, d.index) == nil && p.cfg.Now().Sub(begin) < maxStaleRetry {
 		d = p.proposeAgain(ctx, accesses)
 	}
+	first := d.results
 	if d = p.redecideLate(ctx, accesses, d); d.err != nil {
-		return nil, 0, d.err
+		return onlySizes(first), 0, d.err
 	}
 	return d.results, d.index, nil
+}
+
+func onlySizes(results []*fsmpb.Result) (sizes []*fsmpb.Result) {
+	for _, r := range results {
+		sizes = append(sizes, &fsmpb.Result{Value: &fsmpb.Result_Secret{Secret: &fsmpb.Secret{Size: r.GetSecret().GetSize()}}})
+	}
+	return sizes
 }
 
 func allStale(results []*fsmpb.Result) bool {

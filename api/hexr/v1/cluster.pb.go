@@ -239,6 +239,7 @@ type StatusResponse struct {
 	DamagedFiles     []string               `protobuf:"bytes,58,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                // up to ten of the node's files in which it has found damage since its start
 	ScrubbedAt       *timestamppb.Timestamp `protobuf:"bytes,59,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                      // when its last complete scrub began; unset: there was none since its start
 	SnapshotsFailing bool                   `protobuf:"varint,60,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`   // its last three snapshots failed
+	Backlog          bool                   `protobuf:"varint,61,opt,name=backlog,proto3" json:"backlog,omitempty"`                                             // in the last minute, it dropped a call that had been queued for 1 s and whose caller had left
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -465,6 +466,13 @@ func (x *StatusResponse) GetScrubbedAt() *timestamppb.Timestamp {
 func (x *StatusResponse) GetSnapshotsFailing() bool {
 	if x != nil {
 		return x.SnapshotsFailing
+	}
+	return false
+}
+
+func (x *StatusResponse) GetBacklog() bool {
+	if x != nil {
+		return x.Backlog
 	}
 	return false
 }
@@ -737,6 +745,7 @@ type Member struct {
 	DamagedFiles            []string               `protobuf:"bytes,47,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                                     // as in StatusResponse; unset for nodes up to 0.8.0
 	ScrubbedAt              *timestamppb.Timestamp `protobuf:"bytes,48,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                                           // likewise
 	SnapshotsFailing        bool                   `protobuf:"varint,49,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`                        // likewise
+	Backlog                 bool                   `protobuf:"varint,50,opt,name=backlog,proto3" json:"backlog,omitempty"`                                                                  // likewise
 	unknownFields           protoimpl.UnknownFields
 	sizeCache               protoimpl.SizeCache
 }
@@ -886,6 +895,13 @@ func (x *Member) GetScrubbedAt() *timestamppb.Timestamp {
 func (x *Member) GetSnapshotsFailing() bool {
 	if x != nil {
 		return x.SnapshotsFailing
+	}
+	return false
+}
+
+func (x *Member) GetBacklog() bool {
+	if x != nil {
+		return x.Backlog
 	}
 	return false
 }
@@ -3484,7 +3500,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\xe6\a\n" +
+	"\rStatusRequest\"\x80\b\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3520,7 +3536,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\rdamaged_files\x18: \x03(\tR\fdamagedFiles\x12;\n" +
 	"\vscrubbed_at\x18; \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"scrubbedAt\x12+\n" +
-	"\x11snapshots_failing\x18< \x01(\bR\x10snapshotsFailing\"\x10\n" +
+	"\x11snapshots_failing\x18< \x01(\bR\x10snapshotsFailing\x12\x18\n" +
+	"\abacklog\x18= \x01(\bR\abacklog\"\x10\n" +
 	"\x0eMembersRequest\"\xba\x02\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
@@ -3538,7 +3555,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xc8\x04\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xe2\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3559,7 +3576,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\rdamaged_files\x18/ \x03(\tR\fdamagedFiles\x12;\n" +
 	"\vscrubbed_at\x180 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"scrubbedAt\x12+\n" +
-	"\x11snapshots_failing\x181 \x01(\bR\x10snapshotsFailing\"X\n" +
+	"\x11snapshots_failing\x181 \x01(\bR\x10snapshotsFailing\x12\x18\n" +
+	"\abacklog\x182 \x01(\bR\abacklog\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +

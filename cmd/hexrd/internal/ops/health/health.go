@@ -102,6 +102,7 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 			found = append(found, n.GetId()+" is behind the leader, so it can't make up for a failed node: if its lag does not shrink, check its log, disk and network")
 		}
 	}
+	found = append(found, backlogs(s, m)...) // first, since a lack of CPU also makes writes slow
 	found = append(found, slowDisks(s, m)...)
 	found = append(found, diskProblems(s, m)...)
 	found = append(found, certificateProblems(s, m)...)

@@ -1,0 +1,150 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/hangup"
+)
+
+// outlasting returns a get's context, and what makes its caller leave.
+func outlasting(t *testing.T) (ctx context.Context, leave func()) {
+	caller, leave := context.WithCancel(t.Context())
+	ctx, cancel := hangup.Outlast(caller, time.Hour)
+	t.Cleanup(cancel)
+	return ctx, leave
+}
+
+// TestBacklog runs scripts on a fake clock. "a1" queues a get of caller a, and "a1!" one whose caller has left. A duration passes,
+// and "|" takes a batch.
+func TestBacklog(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		script, served string
+		logLines       int
+		warns          bool
+	}{
+		"nothing changes for a second":      {"a1! a2 a3 999ms |", "a1 a2 a3", 0, false},
+		"a patient burst stays in order":    {"a1 a2 a3 20s |", "a1 a2 a3", 0, false},
+		"a recent hangup changes nothing":   {"a1 2s a2! a3 |", "a1 a2 a3", 0, false},
+		"newest first while callers leave":  {"a1 a2! a3 1s a4 |", "a4 a3 a1", 1, true},
+		"callers still take turns":          {"a1 a2 b1! 1s c1 c2 |", "a2 c1 a1 c2", 1, true},
+		"newest first outlasts a batch":     {"a1! 1s | a2 a3 4s |", "a3 a2", 1, true},
+		"the order returns":                 {"a1! 1s | a2 a3 5s |", "a2 a3", 1, true},
+		"the log gets one line each minute": {"a1! 1s | a2! 59s | a3! 1s |", "", 2, true},
+		"the warning ends":                  {"a1! 1s | 1m", "", 1, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			q := newFairQueue(maxQueued, newBacklog(slog.New(slog.NewTextHandler(&log, nil))))
+			if served := runQueueScript(t, q, c.script); served != c.served {
+				t.Errorf("%s: served %q, want %q", name, served, c.served)
+			}
+			warns := q.backlog.droppedWithin(backlogWarnsFor, time.Now())
+			if lines := strings.Count(log.String(), "\n"); lines != c.logLines || warns != c.warns {
+				t.Errorf("%s: %d log lines, warning: %t", name, lines, warns)
+			}
+			if q.size != 0 || len(q.byCaller) != 0 || len(q.callers) != 0 {
+				t.Errorf("%s: the queue is not empty", name)
+			}
+		})
+	}
+}
+
+func runQueueScript(t *testing.T, q *fairQueue, script string) string {
+	var served []string
+	names := map[*call]string{}
+	for step := range strings.FieldsSeq(script) {
+		switch d, err := time.ParseDuration(step); {
+		case err == nil:
+			time.Sleep(d)
+		case step == "|":
+			for _, c := range q.takeBatch() {
+				served = append(served, names[c])
+			}
+		default:
+			ctx, leave := outlasting(t)
+			if strings.HasSuffix(step, "!") {
+				leave()
+			}
+			c := newCall(ctx, nil)
+			names[c] = step[:2]
+			q.push(step[:1], c)
+		}
+	}
+	return strings.Join(served, " ")
+}
+
+// holdUntilOverdue keeps a leader from taking its next batch until the agent has an overdue call.
+func (g *group) holdUntilOverdue(n *Node, begin func()) {
+	g.t.Helper()
+	n.leader.appends.lock(g.t.Context())
+	defer n.leader.appends.unlock()
+	begin()
+	q := n.leader.queue
+	g.until("an overdue call", func() bool {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		return len(q.byCaller[agentID]) > 0 && q.byCaller[agentID][0].overdue(time.Now())
+	})
+}
+
+func beginGet(ctx context.Context, n *Node) <-chan decision {
+	get, done := &fsmpb.Access{Op: &fsmpb.Access_Get{Get: &fsmpb.Get{Path: "k"}}}, make(chan decision, 1)
+	asAgent(get)
+	go func() {
+		results, _, err := n.Do(ctx, []*fsmpb.Access{get})
+		done <- decision{results: results, err: err}
+	}()
+	return done
+}
+
+// TestAbandonedGetIsDropped: it releases nothing and has no audit row, and the node warns.
+func TestAbandonedGetIsDropped(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	n := g.start("n1", true, false)
+	g.must(g.put(n, "k"))
+	rows := n.Store().State().Size
+	ctx, leave := outlasting(t)
+	leave()
+	var done <-chan decision
+	g.holdUntilOverdue(n, func() { done = beginGet(ctx, n) })
+	if d := <-done; !errors.Is(d.err, errDropped) || d.results != nil || n.Store().State().Size != rows {
+		t.Fatalf("%v, %v, and %d new rows", d.results, d.err, n.Store().State().Size-rows)
+	}
+	g.until("the warnings", func() bool { return n.Status().Backlog && g.log.holds("has a backlog") })
+}
+
+// TestProposedGetOutlastsItsCaller: it is audited, and its size comes back to be charged. That also holds if its answer is late,
+// and the node fails to decide it again.
+func TestProposedGetOutlastsItsCaller(t *testing.T) {
+	t.Parallel()
+	for lateAfter, succeeds := range map[time.Duration]bool{time.Hour: true, time.Nanosecond: false} {
+		ctx, leave := outlasting(t)
+		g := newGroup(t)
+		g.late = lateAfter
+		g.refuse = func(a *fsmpb.Access) fsmpb.Outcome {
+			if a.GetGet() != nil {
+				leave()
+			}
+			return 0
+		}
+		n := g.start("n1", true, false)
+		g.must(g.put(n, "k"))
+		rows := n.Store().State().Size
+		d := <-beginGet(ctx, n)
+		if len(d.results) != 1 || d.results[0].GetSecret().GetSize() != 1 || n.Store().State().Size == rows {
+			t.Fatalf("late after %s: %v, %v, and %d new rows", lateAfter, d.results, d.err, n.Store().State().Size-rows)
+		}
+		if hasValue := d.results[0].GetSecret().GetSealed() != nil; hasValue != succeeds || (d.err == nil) != succeeds {
+			t.Errorf("late after %s: %v, %v", lateAfter, d.results, d.err)
+		}
+	}
+}
