@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -183,6 +184,9 @@ func (d *dispatcher) recordWrongClass(ctx context.Context, c *call, req proto.Me
 func (d *dispatcher) validate(req proto.Message) error {
 	if m := req.ProtoReflect(); m.Descriptor().ParentFile().Package() == "hexr.v1" && protofield.HasUnknown(m) {
 		return errUnknownField
+	}
+	if batch, ok := req.(*hexrv1.BatchGetRequest); ok && validBatch(batch) {
+		return nil
 	}
 	err := d.rules.Validate(req)
 	if err == nil {

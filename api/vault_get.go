@@ -63,6 +63,18 @@ const maxBatchBytes = 4 << 20
 var errBatchTooLarge = refusal.New(codes.ResourceExhausted, "BATCH_TOO_LARGE",
 	"the response reached its 4 MiB limit: get this path in another request")
 
+// validBatch repeats the rules in the proto. protovalidate interprets CEL for each item of a list, which took a fifth of an overloaded
+// node's time, mostly for calls that the node then refused or dropped.
+func validBatch(req *hexrv1.BatchGetRequest) bool {
+	const maxPaths, maxBytes = 100, 512
+	for _, path := range req.GetPaths() {
+		if path == "" || len(path) > maxBytes {
+			return false
+		}
+	}
+	return len(req.GetPaths()) > 0 && len(req.GetPaths()) <= maxPaths && len(req.GetScope()) <= maxBytes
+}
+
 // BatchGet puts the reads of all paths through the log at once. Each has an audit row and a result of
 // its own.
 func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest) (*hexrv1.BatchGetResponse, error) {

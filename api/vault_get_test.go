@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -119,5 +120,25 @@ func TestDeleteHasNoBody(t *testing.T) {
 	newServer(t, peer, crowded{}).HTTPHandler().ServeHTTP(answer, req)
 	if answer.Code != http.StatusBadRequest {
 		t.Errorf("%d: %s", answer.Code, answer.Body)
+	}
+}
+
+// TestValidBatchAgreesWithTheProto tries every length up to well beyond the limits.
+func TestValidBatchAgreesWithTheProto(t *testing.T) {
+	if fields := (&hexrv1.BatchGetRequest{}).ProtoReflect().Descriptor().Fields().Len(); fields != 2 {
+		t.Fatalf("validBatch checks 2 of %d fields", fields)
+	}
+	calls := newServer(t, Peer{}, member{}).calls
+	for n := range 600 {
+		text := strings.Repeat("é", n/2) + strings.Repeat("k", n%2)
+		for what, req := range map[string]*hexrv1.BatchGetRequest{
+			"paths":          {Paths: slices.Repeat([]string{"k"}, n)},
+			"bytes of path":  {Paths: []string{"k", text}},
+			"bytes of scope": {Paths: []string{"k"}, Scope: text},
+		} {
+			if valid := calls.rules.Validate(req) == nil; validBatch(req) != valid || (calls.validate(req) == nil) != valid {
+				t.Errorf("%d %s: want valid = %t", n, what, valid)
+			}
+		}
 	}
 }
