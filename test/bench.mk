@@ -20,6 +20,10 @@ bench-release: $(TOOLS)/releases/234c1b50/hexrd bench-tables ## Print the rates 
 	@echo "With 2 ms added to every sync:"
 	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
+.PHONY: bench-overload
+bench-overload: $(TOOLS)/releases/234c1b50/hexrd bench-tables ## Overload nodes that have little CPU, and then 0.8.0's (needs root and cgroup v1)
+	$(TOOLS)/bench-tables overload $(FLAGS) $(TOOLS)/hexrd $<
+
 .PHONY: bench-vault
 bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into test/bench/RESULTS.md and its chart (needs Linux, strace and micromamba)
 	$(ISOLATED) $(TOOLS)/bench-tables vault --vault $< --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-vault.json $(FLAGS)

@@ -28,7 +28,18 @@ type cluster struct {
 	defaults map[string]string // the settings before the first change
 }
 
-func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (_ *cluster, err error) {
+func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (*cluster, error) {
+	c, err := startWithDefaultLimits(ctx, hexrd, nodeArgs)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.raiseLimits(ctx); err != nil {
+		return nil, errors.Join(err, c.close())
+	}
+	return c, nil
+}
+
+func startWithDefaultLimits(ctx context.Context, hexrd string, nodeArgs []string) (_ *cluster, err error) {
 	c := &cluster{}
 	if c.dir, err = os.MkdirTemp("", "hexrd-bench-"); err != nil {
 		return nil, err
@@ -48,7 +59,7 @@ func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (_ *clus
 	if c.agents, err = c.mintAgents(identities); err != nil {
 		return nil, err
 	}
-	return c, c.raiseLimits(ctx)
+	return c, nil
 }
 
 func (c *cluster) devDir() string { return filepath.Join(c.dir, "cluster") }

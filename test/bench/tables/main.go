@@ -23,7 +23,7 @@ func main() {
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of test/bench/RESULTS.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
 		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newReleaseKVCommand(),
-		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand(), newAuditCommand())
+		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand(), newAuditCommand(), newOverloadCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)
