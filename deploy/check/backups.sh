@@ -20,8 +20,18 @@ test_restore() {
 	kubelet run kubectl delete namespace hexrd
 
 	if [ "$mode" = builtin ]; then guide init=false; else guide init=false | tail -n +2; fi | follow
+	await_service_names
 	guide 'hexrd restore' | follow
 	[ "$mode" = spire ] || guide 'in hexrd-1 hexrd-2' | follow
 	await_agent
 	expect_writes <<<"$writes"
+}
+
+# A deleted Service stays in the DNS cache for 30 s, and another node's new Service may get its address.
+await_service_names() {
+	local node ip
+	for node in hexrd-{0,1,2}; do
+		ip=$(kubectl get service "$node" -o 'jsonpath={.spec.clusterIP}')
+		eventually prints "Address: $ip\b" agent busybox nslookup -type=a "$node.hexrd.svc.cluster.local"
+	done
 }

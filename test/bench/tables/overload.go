@@ -18,7 +18,7 @@ import (
 const overloadHeader = `| program | capacity | burst: failed calls, time | at 0.5× | at 2× | at 5× | at 0.5× again | recovery | quiet tenant's failures | elections |
 |---|---|---|---|---|---|---|---|---|---|`
 
-// overload measures clusters that get more calls than they can answer. test/bench/README.md has the method.
+// overload measures clusters that get more calls than they can answer. test/bench/RESULTS.md has the method.
 type overload struct {
 	identities int
 	cores      float64
