@@ -45,6 +45,7 @@ def write_tokens(directory: Path, *roles: str) -> None:
     """Writes a token of the service account dev/crew for each role's audience, and the issuer's keys to the file jwks."""
     key, now = ec.generate_private_key(ec.SECP256R1()), int(time.time())
     public = jwt.algorithms.ECAlgorithm.to_jwk(key.public_key(), as_dict=True)
+    private = jwt.PyJWK(jwt.algorithms.ECAlgorithm.to_jwk(key, as_dict=True))
     (directory / "jwks").write_text(json.dumps({"keys": [{**public, "kid": "1"}]}))
     account = {
         "sub": "system:serviceaccount:dev:crew",
@@ -52,4 +53,4 @@ def write_tokens(directory: Path, *roles: str) -> None:
     }
     for role in roles:
         claims = {**account, "iss": ISSUER, "aud": [f"hexrd://prod.example/{role}"], "iat": now, "exp": now + 3600}
-        (directory / role).write_text(jwt.encode(claims, key, "ES256", {"kid": "1"}))
+        (directory / role).write_text(jwt.encode(claims, private, "ES256", {"kid": "1"}))

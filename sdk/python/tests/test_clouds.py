@@ -82,7 +82,8 @@ def send(server: Clouds, cloud: str, key: Any = KEY, kid: str = "1", **claims: A
     """Exchanges a token that is good but for what is said here."""
     audience, url, name, fields = EXCHANGES[cloud]
     good = {"iss": ISSUER, "aud": audience, "sub": "s", "iat": time.time(), "nbf": time.time(), "exp": time.time() + 900}
-    body = fields | {name: jwt.encode(good | claims, key, "RS256", {"kid": kid})}
+    private = jwt.PyJWK(jwt.algorithms.RSAAlgorithm.to_jwk(key, as_dict=True))
+    body = fields | {name: jwt.encode(good | claims, private, "RS256", {"kid": kid})}
     how: dict[str, Any] = {"json": body} if cloud in ("openai", "anthropic") else {"data": body}
     trust = server.environment["SSL_CERT_FILE"]
     return requests.post(
