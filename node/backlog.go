@@ -17,8 +17,10 @@ const (
 	// overdueAfter is how long a call waits before any of this applies. An HTTP client that half-closes its connection seems to have
 	// left at once, and still reads its answer.
 	overdueAfter = time.Second
-	// newestFirstFor and backlogWarnsFor count from the last drop.
-	newestFirstFor  = 5 * time.Second
+	// newestFirstFor counts from the last drop.
+	newestFirstFor = 5 * time.Second
+	// A node warns after a drop. Callers without a timeout cause none, so it also warns once a call has waited for longWait.
+	longWait        = 5 * time.Second
 	backlogWarnsFor = time.Minute
 )
 
@@ -27,11 +29,11 @@ var errDropped = fmt.Errorf("the caller left while its call was queued: %w", con
 
 func (c *call) overdue(now time.Time) bool { return now.Sub(c.queued) >= overdueAfter }
 
-// backlog records when a node's queues last dropped a call. It is safe for concurrent use.
+// backlog records when a node's queues last dropped a call, or gave another reason to warn. It is safe for concurrent use.
 type backlog struct {
-	log      *slog.Logger
-	logged   rate.Sometimes
-	lastDrop atomic.Pointer[time.Time]
+	log                   *slog.Logger
+	logged                rate.Sometimes
+	lastDrop, lastWarning atomic.Pointer[time.Time]
 }
 
 func newBacklog(log *slog.Logger) *backlog {
@@ -40,12 +42,22 @@ func newBacklog(log *slog.Logger) *backlog {
 
 func (b *backlog) recordDrop(now time.Time) {
 	b.lastDrop.Store(&now)
+	b.warn(now)
+}
+
+func (b *backlog) warn(now time.Time) {
+	b.lastWarning.Store(&now)
 	b.logged.Do(func() {
-		b.log.Warn("this node has a backlog, and callers are giving up; if the nodes are short of CPU, add some or reduce the load")
+		b.log.Warn("this node has a backlog, so calls wait or time out; if the nodes are short of CPU, add some or reduce the load")
 	})
 }
 
-func (b *backlog) droppedWithin(d time.Duration, now time.Time) bool {
+func (b *backlog) servesNewestFirst(now time.Time) bool {
 	last := b.lastDrop.Load()
-	return last != nil && now.Sub(*last) < d
+	return last != nil && now.Sub(*last) < newestFirstFor
+}
+
+func (b *backlog) warns(now time.Time) bool {
+	last := b.lastWarning.Load()
+	return last != nil && now.Sub(*last) < backlogWarnsFor
 }

@@ -31,7 +31,8 @@ func TestBacklog(t *testing.T) {
 		warns          bool
 	}{
 		"nothing changes for a second":      {"a1! a2 a3 999ms |", "a1 a2 a3", 0, false},
-		"a patient burst stays in order":    {"a1 a2 a3 20s |", "a1 a2 a3", 0, false},
+		"a patient burst stays in order":    {"a1 a2 a3 4999ms |", "a1 a2 a3", 0, false},
+		"a long wait only warns":            {"a1 a2 a3 20s |", "a1 a2 a3", 1, true},
 		"a recent hangup changes nothing":   {"a1 2s a2! a3 |", "a1 a2 a3", 0, false},
 		"newest first while callers leave":  {"a1 a2! a3 1s a4 |", "a4 a3 a1", 1, true},
 		"callers still take turns":          {"a1 a2 b1! 1s c1 c2 |", "a2 c1 a1 c2", 1, true},
@@ -46,7 +47,7 @@ func TestBacklog(t *testing.T) {
 			if served := runQueueScript(t, q, c.script); served != c.served {
 				t.Errorf("%s: served %q, want %q", name, served, c.served)
 			}
-			warns := q.backlog.droppedWithin(backlogWarnsFor, time.Now())
+			warns := q.backlog.warns(time.Now())
 			if lines := strings.Count(log.String(), "\n"); lines != c.logLines || warns != c.warns {
 				t.Errorf("%s: %d log lines, warning: %t", name, lines, warns)
 			}

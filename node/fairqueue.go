@@ -89,6 +89,9 @@ func (q *fairQueue) takeBatch() []*call {
 		if c == nil {
 			break
 		}
+		if now.Sub(c.queued) >= longWait {
+			q.backlog.warn(now)
+		}
 		if c.ctx.Err() != nil {
 			c.done <- decision{err: fmt.Errorf("%w: %w", refusal.NoLeader, c.ctx.Err())}
 			continue
@@ -142,7 +145,7 @@ func (q *fairQueue) take(now time.Time) *call {
 	q.callers = q.callers[1:]
 	calls := q.byCaller[caller]
 	at, rest := 0, calls[1:]
-	if calls[0].overdue(now) && q.backlog.droppedWithin(newestFirstFor, now) {
+	if calls[0].overdue(now) && q.backlog.servesNewestFirst(now) {
 		at, rest = len(calls)-1, calls[:len(calls)-1]
 	}
 	next := calls[at]

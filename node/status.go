@@ -13,7 +13,7 @@ type Status struct {
 	Role, LeaderID              string
 	Term, FirstIndex, LastIndex uint64
 	Writes                      raftlog.WriteTimes
-	Backlog                     bool // in the last minute, it dropped an overdue call whose caller had left
+	Backlog                     bool // in the last minute, it dropped a call whose caller had left, or kept one queued for 5 s
 }
 
 // Status of this node.
@@ -22,7 +22,7 @@ func (n *Node) Status() Status {
 	if r == nil {
 		return Status{Role: "starting"}
 	}
-	s := Status{Role: "shutdown", Writes: n.raftLog.WriteTimes(), Backlog: n.backlog.droppedWithin(backlogWarnsFor, time.Now())}
+	s := Status{Role: "shutdown", Writes: n.raftLog.WriteTimes(), Backlog: n.backlog.warns(time.Now())}
 	s.LeaderID, _ = n.Leader()
 	s.Term, s.LastIndex = r.CurrentTerm(), r.LastIndex()
 	s.FirstIndex, _ = n.raftLog.FirstIndex() // fails only once the log is closed

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -20,6 +21,7 @@ func backlogs(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return []string{"a backlog on " + strings.Join(nodes, ", ") + " made callers give up in the last minute: " +
+	slices.Sort(nodes)
+	return []string{"a backlog on " + strings.Join(nodes, ", ") + " made calls wait or time out in the last minute: " +
 		"if the nodes are short of CPU, add some or reduce the load"}
 }
