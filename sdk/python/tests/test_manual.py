@@ -37,6 +37,12 @@ def test_the_index_names_every_page() -> None:
 
 
 def test_no_link_is_broken() -> None:
-    beside_code = ["client/DESIGN.md", "deploy/README.md", "jepsen/AVAILABILITY.md", "test/bench/RESULTS.md", "test/attacks/README.md"]
+    beside_code = [
+        "client/DESIGN.md",
+        "deploy/README.md",
+        "jepsen/AVAILABILITY.md",
+        "test/bench/RESULTS.md",
+        "test/attacks/README.md",
+    ]
     pages = [*REPOSITORY.glob("*.md"), *DOCS.rglob("*.md"), *(REPOSITORY / name for name in beside_code)]
     assert [f"{page.name}: {link}" for page in pages for link in links(page) if not resolves(page, link)] == []
