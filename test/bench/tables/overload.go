@@ -21,6 +21,7 @@ const overloadHeader = `| program | capacity | burst: failed calls, time | at 0.
 // overload measures clusters that get more calls than they can answer. test/bench/RESULTS.md has the method.
 type overload struct {
 	identities int
+	paths      int
 	cores      float64
 	duration   time.Duration
 }
@@ -48,7 +49,8 @@ func newOverloadCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&rounds, "rounds", 3, "runs of each program")
 	f.IntVar(&o.identities, "identities", 48, "of the busy tenant, each with its own client")
-	f.Float64Var(&o.cores, "cores", 0.04, "of each node")
+	f.IntVar(&o.paths, "paths", 10, "in each of the busy tenant's calls")
+	f.Float64Var(&o.cores, "cores", 0.1, "of each node")
 	f.DurationVar(&o.duration, "duration", 20*time.Second, "of each overload")
 	return cmd
 }
@@ -68,7 +70,7 @@ func (o overload) run(ctx context.Context, program string) (_ string, err error)
 	defer busy.close()
 	defer quiet.close()
 	before, err := c.term(ctx)
-	err = errors.Join(err, busy.connect(ctx, c, "busy", o.identities, 10), quiet.connect(ctx, c, "quiet", 3, 1))
+	err = errors.Join(err, busy.connect(ctx, c, "busy", o.identities, o.paths), quiet.connect(ctx, c, "quiet", 3, 1))
 	err = errors.Join(err, sleep(ctx, settle), groups.limit(os.Getpid(), float64(runtime.NumCPU())))
 	for _, n := range c.Nodes(ctx) {
 		err = errors.Join(err, groups.limit(n.PID, o.cores))
