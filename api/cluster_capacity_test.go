@@ -29,7 +29,9 @@ func newSharedLists(t *testing.T) sharedLists {
 
 func (sharedLists) Status() *hexrv1.StatusResponse { return &hexrv1.StatusResponse{Warning: "other"} }
 
-func (l sharedLists) node() laggingNode { return laggingNode{Backend: l, leader: l.b, applied: l.b.State()} }
+func (l sharedLists) node() laggingNode {
+	return laggingNode{Backend: l, leader: l.b, applied: l.b.State()}
+}
 
 func (l sharedLists) fillRules(to int) {
 	var all []*fsmpb.Access
