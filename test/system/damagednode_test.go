@@ -1,7 +1,9 @@
 package system
 
 import (
+	"bytes"
 	"context"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -194,9 +196,13 @@ func TestBackupWithABadBlock(t *testing.T) {
 // leaderWith starts a cluster whose leader n1 has a bad block in its store and its snapshot.
 func leaderWith(t *testing.T, where testcluster.Damage) rotting {
 	r := startRotting(t, 3, scrubNever, oftenSnapshots...)
-	r.damage("n1", where)
+	testcluster.Until(t, "n1 to lead with its damage", func() bool { // if it returns late, a snapshot replaces its store
+		table := filepath.Join(r.data("n1"), "store", "db", r.damage("n1", where))
+		r.lead("n1")
+		content, _ := os.ReadFile(table)
+		return bytes.Contains(content, []byte("filler"))
+	})
 	r.snapshot()
-	r.lead("n1")
 	return r
 }
 
