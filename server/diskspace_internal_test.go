@@ -155,3 +155,17 @@ func TestSpareBytesEndWhereTheDiskIsLow(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderHandsOverBeforeItRefuses(t *testing.T) {
+	for name, c := range map[string]struct{ was, own, majority, want space }{
+		"it has just filled up":   {spaceWarning, spaceCritical, spaceOK, spaceWarning},
+		"it still leads":          {spaceCritical, spaceCritical, spaceOK, spaceCritical},
+		"no majority has room":    {spaceOK, spaceLow, spaceLow, spaceLow},
+		"its followers are full":  {spaceOK, spaceOK, spaceLow, spaceLow},
+		"it has just gained room": {spaceLow, spaceOK, spaceOK, spaceOK},
+	} {
+		if got := leaderVerdict(c.was, c.own, c.majority); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -40,11 +40,12 @@ func (d *diskWatch) run(ctx context.Context, st *status) {
 	tick := time.NewTicker(diskInterval)
 	defer tick.Stop()
 	for {
-		verdict, majority := d.look(), spaceCritical
+		was := space(d.own.Load())
+		own := d.look()
+		verdict, majority := own, spaceCritical
 		if st.node.Leads() {
-			majority = majorityOf(d.votersSpace(st.nodeID, verdict, st.askAll(ctx)))
-			// One follower's full disk costs the cluster that follower, not its writes.
-			verdict = max(verdict, majority)
+			majority = majorityOf(d.votersSpace(st.nodeID, own, st.askAll(ctx)))
+			verdict = leaderVerdict(was, own, majority)
 		}
 		d.verdict.Store(uint32(verdict))
 		d.majority.Store(uint32(majority))
@@ -54,6 +55,12 @@ func (d *diskWatch) run(ctx context.Context, st *status) {
 			return
 		}
 	}
+}
+
+// leaderVerdict returns the state that decides what a leader refuses. One follower's full disk costs the cluster that follower, not its
+// writes. The leader's own disk counts from its second look on, which gives it a second to hand over: clients do not retry a refusal.
+func leaderVerdict(was, own, majority space) space {
+	return max(min(was, own), majority)
 }
 
 // shortage is node.Config.Shortage.
