@@ -15,7 +15,7 @@ test_restore() {
 	writes=$(stored | sed -n '1~20p; $p')
 	kubectl delete pod -l app=hexrd-operator
 	eventually prints 'a backup is stored' kubectl logs -l app=hexrd-operator
-	kubectl delete pvc/data-hexrd-{0,1,2} pod/hexrd-{0,1,2} # copying must work without a cluster
+	lose pvc/data-hexrd-{0,1,2} pod/hexrd-{0,1,2} # copying must work without a cluster
 	guide 'helm get values' | follow
 	kubelet run kubectl delete namespace hexrd
 

@@ -159,6 +159,21 @@ start_agent() {
 	kubectl -n acme wait pod/loop --for condition=Ready --timeout 4m
 }
 
+# lose OBJECT...: deletes claims and their pods, and waits until they are gone. kubectl's own wait would hang
+# if the StatefulSet recreated one of them between kubectl's get and its watch.
+lose() {
+	local uids
+	uids=$(kubectl get "$@" -o 'jsonpath={.items[*].metadata.uid}')
+	kubectl delete "$@" --wait=false
+	eventually are_gone "$uids"
+}
+
+# are_gone UIDS: reports whether no claim or pod has one of these UIDs.
+are_gone() {
+	output=$(kubectl get pvc,pods -o 'jsonpath={.items[*].metadata.uid}') || return 1
+	! grep -qE "${1// /|}" <<<"$output"
+}
+
 # readmit POD: without SPIRE, a node with an empty volume needs a token.
 readmit() {
 	[ "$mode" = builtin ] || return 0
@@ -218,10 +233,10 @@ test_metrics() {
 
 # A node without its key volume stays down, which is the moment to try an upgrade.
 test_lost_volume() {
-	kubectl delete pvc/key-hexrd-0 pod/hexrd-0
+	lose pvc/key-hexrd-0 pod/hexrd-0
 	eventually prints 'hexrd recovery open' kubectl logs hexrd-0
 	expect 'would cost the quorum' chart upgrade --reuse-values --set image=localhost/hexrd:v1
-	kubectl delete pvc/data-hexrd-0 pod/hexrd-0
+	lose pvc/data-hexrd-0 pod/hexrd-0
 	readmit hexrd-0
 	expect_no_errors
 }
@@ -231,7 +246,7 @@ test_two_lost_volumes() {
 	local survivor lost
 	survivor=$(leader)
 	mapfile -t lost < <(printf 'hexrd-%s\n' 0 1 2 | grep -vx "$survivor")
-	kubectl delete "${lost[@]/#/pvc/data-}" "${lost[@]/#/pod/}"
+	lose "${lost[@]/#/pvc/data-}" "${lost[@]/#/pod/}"
 	eventually prints 'no quorum' operator status
 	kubectl exec "$survivor" -- hexrd recover --yes
 	eventually prints "leader +$survivor" operator status

@@ -71,7 +71,7 @@ volume_of() { kubectl get pv "$(kubectl get pvc "$1" -o 'jsonpath={.spec.volumeN
 test_stolen_volumes() {
 	local read_disk
 	read_disk="${aws[*]} $PWD/../../test/harness/read-disk.sh hexrd-0 $(volume_of data-hexrd-0)/hexrd $(volume_of key-hexrd-0) acme/assistant PORT"
-	kubectl delete pvc/{data,key}-hexrd-0 pod/hexrd-0
+	lose pvc/{data,key}-hexrd-0 pod/hexrd-0
 	readmit hexrd-0
 	expect_no_errors
 	expect AccessDenied follow <<<"AWS_ACCESS_KEY_ID=other $read_disk"
