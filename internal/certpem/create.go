@@ -32,6 +32,9 @@ func New(template *x509.Certificate, ca *tls.Certificate) (tls.Certificate, erro
 // LongAgo is the NotBefore of a certificate that must stay valid if the clock is set back.
 func LongAgo() time.Time { return time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) }
 
+// NoExpiry is the NotAfter of a certificate that never expires (RFC 5280, 4.1.2.5).
+func NoExpiry() time.Time { return time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) }
+
 // SelfSigned is New without a CA, if key is nil. Otherwise the same template and key always give the same certificate, which has no expiry.
 func SelfSigned(template x509.Certificate, key *ecdsa.PrivateKey) (tls.Certificate, error) {
 	if key == nil {
@@ -42,8 +45,8 @@ func SelfSigned(template x509.Certificate, key *ecdsa.PrivateKey) (tls.Certifica
 		return tls.Certificate{}, err
 	}
 	template.SerialNumber = new(big.Int).SetBytes(public[:16])
-	template.NotBefore, template.NotAfter = LongAgo(), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // RFC 5280, 4.1.2.5
-	der, err := x509.CreateCertificate(nil, &template, &template, key.Public(), key)                    // signs as in RFC 6979
+	template.NotBefore, template.NotAfter = LongAgo(), NoExpiry()
+	der, err := x509.CreateCertificate(nil, &template, &template, key.Public(), key) // signs as in RFC 6979
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -27,7 +27,6 @@ import (
 )
 
 const (
-	caLife   = 10 * 365 * 24 * time.Hour
 	backdate = time.Minute // for clocks that differ a little
 	caCert   = "ca.pem"
 	caKey    = "ca-key.pem"
@@ -64,9 +63,10 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	if len(ca.pair.Leaf.URIs) != 1 || ca.pair.Leaf.URIs[0].String() != td.IDString() {
 		return nil, fmt.Errorf("the CA in %s belongs to another trust domain", dir)
 	}
-	if ca.pair.Leaf.NotBefore.After(time.Now()) { // an earlier release made it while the clock was ahead
-		if ca.pair.Leaf, err = certifyCA(dir, td, ca.pair.PrivateKey.(crypto.Signer), ca.pair.Leaf.NotAfter); err != nil {
-			return nil, fmt.Errorf("backdate the CA: %w", err)
+	// Releases up to 0.9.0 certified the CA for ten years. The oldest ones also counted from a clock that may have been ahead.
+	if old := ca.pair.Leaf; old.NotAfter.Before(certpem.NoExpiry()) || old.NotBefore.After(time.Now()) {
+		if ca.pair.Leaf, err = certifyCA(dir, td, ca.pair.PrivateKey.(crypto.Signer), old.SubjectKeyId); err != nil {
+			return nil, fmt.Errorf("renew the CA: %w", err)
 		}
 		ca.pair.Certificate = [][]byte{ca.pair.Leaf.Raw}
 	}
@@ -82,15 +82,17 @@ func createCA(dir string, td spiffeid.TrustDomain) error {
 	if _, err := newKey(filepath.Join(dir, jwtKey)); err != nil {
 		return err
 	}
-	_, err = certifyCA(dir, td, key, time.Now().Add(caLife))
+	_, err = certifyCA(dir, td, key, nil)
 	return err
 }
 
-// certifyCA writes the certificate for the CA's key.
-func certifyCA(dir string, td spiffeid.TrustDomain, key crypto.Signer, notAfter time.Time) (*x509.Certificate, error) {
+// certifyCA writes the certificate for the CA's key. It never expires, because hidden keys exist only in the dev cluster, and no
+// operator looks after that. So a cluster that keeps running needs no renewal. A renewal passes the old keyID, by which OpenSSL
+// finds the CA of earlier certificates.
+func certifyCA(dir string, td spiffeid.TrustDomain, key crypto.Signer, keyID []byte) (*x509.Certificate, error) {
 	tmpl := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"hexrd dev"}, CommonName: "hexrd dev CA"},
-		NotBefore: certpem.LongAgo(), NotAfter: notAfter, URIs: []*url.URL{td.ID().URL()},
+		NotBefore: certpem.LongAgo(), NotAfter: certpem.NoExpiry(), URIs: []*url.URL{td.ID().URL()}, SubjectKeyId: keyID,
 		BasicConstraintsValid: true, IsCA: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
