@@ -18,7 +18,8 @@ type clusterService struct {
 	hexrv1.UnsafeClusterServer // a method that is missing does not compile
 	replica                    *replica
 	backend                    ClusterBackend
-	backupsReported            func(spiffeID string, every time.Duration, failing bool) // may be nil
+	backupsReported            func(spiffeID string, every time.Duration, failing bool)   // may be nil
+	onBackupReport             func(spiffeID string, report *hexrv1.ReportBackupsRequest) // may be nil
 }
 
 // Init begins a cluster on this node. The log remembers who asked for it: a retry gets the same

@@ -57,5 +57,8 @@ func (c *clusterService) ReportBackups(ctx context.Context, req *hexrv1.ReportBa
 	if c.backupsReported != nil {
 		c.backupsReported(callOf(ctx).peer.ID, req.GetEvery().AsDuration(), req.GetFailing())
 	}
+	if c.onBackupReport != nil {
+		c.onBackupReport(callOf(ctx).peer.ID, req)
+	}
 	return &hexrv1.ReportBackupsResponse{}, nil
 }

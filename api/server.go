@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -41,6 +42,8 @@ type Config struct {
 	Traced func(method, answer, parent string, began time.Time)
 	// BackupsReported, if not nil, gets the reports of backup services.
 	BackupsReported func(spiffeID string, every time.Duration, failing bool)
+	// OnBackupReport, if not nil, gets the same reports as BackupsReported, with all their fields.
+	OnBackupReport func(spiffeID string, report *hexrv1.ReportBackupsRequest)
 	// Ready, if not nil, answers load balancers' health checks instead of Backend.Healthy.
 	Ready func() (ok bool, why string)
 }
@@ -98,7 +101,7 @@ func New(c Config) (*Server, error) {
 		vault:   &vaultService{replica: r, values: values{r, c.Logger}, tokens: tokens, limits: limits, scans: scans, stopping: s.stopping},
 		auth:    &authService{replica: r, limits: limits, key: key, verifying: make(chan struct{}, 1)},
 		audit:   &auditService{replica: r, backend: c.Audit, scans: scans, stopping: s.stopping},
-		cluster: &clusterService{replica: r, backend: c.Cluster, backupsReported: c.BackupsReported},
+		cluster: &clusterService{replica: r, backend: c.Cluster, backupsReported: c.BackupsReported, onBackupReport: c.OnBackupReport},
 	}
 	methods := methodTable(s.services)
 	s.calls = &dispatcher{

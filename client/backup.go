@@ -79,6 +79,11 @@ func (c *Client) BackupStored(ctx context.Context, at time.Time) error {
 // ReportBackups tells the cluster how often this caller backs it up, and whether its last attempt failed. `hexrd status` warns
 // accordingly. Nodes up to 0.3.0 refuse the call.
 func (c *Client) ReportBackups(ctx context.Context, every time.Duration, failing bool) error {
-	_, err := c.cluster().ReportBackups(ctx, &hexrv1.ReportBackupsRequest{Every: durationpb.New(every), Failing: failing})
+	return c.SendBackupReport(ctx, &hexrv1.ReportBackupsRequest{Every: durationpb.New(every), Failing: failing})
+}
+
+// SendBackupReport is ReportBackups with all the fields of a report. Nodes up to 0.9.0 refuse ShortOfSpace with ErrInvalid.
+func (c *Client) SendBackupReport(ctx context.Context, report *hexrv1.ReportBackupsRequest) error {
+	_, err := c.cluster().ReportBackups(ctx, report)
 	return err
 }

@@ -23,9 +23,11 @@ type backupWatch struct {
 }
 
 // note records a service's report. It replaces the last one even if that was dated by a node whose clock is ahead.
-func (w *backupWatch) note(id string, every time.Duration, failing bool) {
+func (w *backupWatch) note(id string, r *hexrv1.ReportBackupsRequest) {
 	at := max(time.Now().UnixNano(), w.known()[id].GetTime()+1)
-	w.merge(map[string]*clusterpb.BackupReport{id: {Time: at, Every: int64(every), Failing: failing}})
+	w.merge(map[string]*clusterpb.BackupReport{
+		id: {Time: at, Every: int64(r.GetEvery().AsDuration()), Failing: r.GetFailing(), ShortOfSpace: r.GetShortOfSpace()},
+	})
 }
 
 // merge keeps the newest reports.
@@ -57,9 +59,24 @@ func (w *backupWatch) reports() (all []*hexrv1.BackupReport) {
 	known := w.known()
 	for _, id := range newestFirst(known) {
 		r := known[id]
-		all = append(all, &hexrv1.BackupReport{SpiffeId: id, Time: unlessNever(r.GetTime()), Every: durationpb.New(time.Duration(r.GetEvery())), Failing: r.GetFailing()})
+		all = append(all, &hexrv1.BackupReport{
+			SpiffeId: id, Time: unlessNever(r.GetTime()), Every: durationpb.New(time.Duration(r.GetEvery())),
+			Failing: r.GetFailing(), ShortOfSpace: r.GetShortOfSpace() && stillReports(r),
+		})
 	}
 	return all
+}
+
+// shortOfSpace reports whether the volume of any service holds fewer backups than it should keep.
+func (w *backupWatch) shortOfSpace() bool {
+	return slices.ContainsFunc(w.reports(), (*hexrv1.BackupReport).GetShortOfSpace)
+}
+
+// stillReports tells a running service from one that was removed. A running one reports after each backup, which takes time too.
+func stillReports(r *clusterpb.BackupReport) bool {
+	every := time.Duration(r.GetEvery())
+	overdue := time.Since(time.Unix(0, r.GetTime())) - every
+	return overdue < max(every, time.Hour)
 }
 
 func newestFirst(reports map[string]*clusterpb.BackupReport) []string {

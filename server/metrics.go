@@ -30,6 +30,9 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.gauge("certificates_expiring", "Long-lived certificates of nodes, operators and services that are due for renewal.", func() float64 {
 		return float64(st.certs.alerting(st.node.Store().State()))
 	})
+	m.gauge("backups_short_of_space", "1 if the volume of a backup service holds fewer backups than its --keep.", func() float64 {
+		return bit(st.backups.shortOfSpace())
+	})
 	m.gauge("sweep_late_seconds", "How long ago the first ended of what is still kept: requests, deletions, graces; 0: nothing did.", func() float64 {
 		if due := st.node.Store().FirstDue(); due != 0 {
 			return max(0, time.Since(time.Unix(0, due)).Seconds())
@@ -67,6 +70,9 @@ func (m metrics) addNode(healthy func() (bool, string), source identity.Source) 
 			return 0
 		}
 		return float64(end.Unix())
+	})
+	m.gauge("ca_expiry_seconds", "When the CA that signed this node's certificate expires, in Unix seconds; 0 unless `hexrd cert` made it.", func() float64 {
+		return float64(caExpiry(source).GetSeconds())
 	})
 }
 

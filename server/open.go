@@ -252,7 +252,7 @@ func (s *Server) answer() (err error) {
 		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: s.memberService,
 		Release: keyring.Release{Keys: s.keys, RecordFor: s.accesses().recordFor}, Reseal: reseal, Signing: signing,
 	}
-	callers := api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry, BackupsReported: s.status.backups.note, Ready: s.status.ready}
+	callers := api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry, OnBackupReport: s.status.backups.note, Ready: s.status.ready}
 	if s.cfg.AutoUpgrade {
 		callers.AutoUpgrade = s.keyring.Record
 	}

@@ -42,6 +42,7 @@ Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 			}
 			log := serviceLogger(cmd)
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error {
+				defer logOwnExpiry(cmd, log)()
 				s := ship.Shipper{Client: c, To: receiver, State: state, Log: log}
 				return s.Run(ctx)
 			})

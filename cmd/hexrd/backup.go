@@ -72,6 +72,7 @@ func newBackupRunCommand() *cobra.Command {
 		Short: "Back up the cluster on a schedule, until SIGTERM",
 		Long: `Back up the cluster on a schedule, until SIGTERM. Run it as a service on any machine. It
 keeps running if nodes or the bucket fail. It deletes old backups, but only this cluster's.
+If a directory's volume is full, it keeps fewer than --keep, and "hexrd status" warns of that.
 Give it the identity /hexr/backup/NAME, which can do nothing else.
 
 ` + placesHelp,
@@ -92,6 +93,7 @@ Give it the identity /hexr/backup/NAME, which can do nothing else.
 				return err
 			}
 			s.Log = serviceLogger(cmd)
+			defer logOwnExpiry(cmd, s.Log)()
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			s.Run(ctx)

@@ -126,6 +126,7 @@ func runBroker(cmd *cobra.Command) error {
 	if who.GetClass() != "broker" {
 		return calls.NotBroker(who)
 	}
+	defer logOwnExpiry(cmd, log)()
 	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: route, Logger: log})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
 	log.Info("broker runs", "listen", listen)

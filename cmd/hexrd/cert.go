@@ -25,13 +25,14 @@ type certFlags struct {
 func (f *certFlags) keyFile() string         { return cmp.Or(f.caKey, filepath.Join(f.dir, certdir.CAKeyFile)) }
 func (f *certFlags) lifetime() time.Duration { return cmp.Or(f.ttl, certdir.DefaultTTL) }
 
-// withCA returns a command's RunE, which opens the CA first.
+// withCA returns a command's RunE, which opens the CA first, and ends with a warning if the CA is in its last year.
 func (f *certFlags) withCA(do func(*cobra.Command, *certdir.CA, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		ca, err := certdir.Open(f.dir, f.keyFile())
 		if err != nil {
 			return exit.WrongUsage(err)
 		}
+		defer warnOfCAExpiry(cmd, ca.Expires())
 		return do(cmd, ca, args)
 	}
 }
@@ -41,7 +42,7 @@ func newCertCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "cert", Short: "Create and renew certificates, for clusters without SPIRE"}
 	cmd.PersistentFlags().StringVar(&f.dir, "dir", ".", "directory of the CA and its certificates")
 	cmd.PersistentFlags().StringVar(&f.caKey, "ca-key", "", "file with the CA's private key (default: ca.key in --dir)")
-	cmd.PersistentFlags().Var(lifetimeFlag{durationFlag{&f.ttl}}, "ttl", "lifetime of the certificates (default: 365d; renew keeps each one's lifetime)")
+	cmd.PersistentFlags().Var(lifetimeFlag{durationFlag{&f.ttl}}, "ttl", "lifetime of the certificates (default: 365d, or the other nodes' longer one; renew keeps each one's lifetime)")
 	cmd.AddCommand(newCertInitCommand(f), newCertIssueCommand(f), newCertListCommand(f), newCertRenewCommand(f), newCertManifestCommand(f))
 	return cmd
 }
@@ -92,8 +93,9 @@ A node's directory has its certificate, config file and join token. Put it on it
 A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.
 
 --from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.
+A certificate that was issued for over a year and ends with the old CA lasts as long as the new CA.
 ` + replaceCASteps,
-		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann
+		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann --ttl 3650d
   hexrd cert init test.example --nodes n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 --operator ann
   hexrd cert init --from old-ca --dir new-ca`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -109,6 +111,7 @@ A node with a loopback address runs in place: ` + "`hexrd start --config NODE/he
 				return err
 			}
 			cmd.PrintErrf("Created a CA. Anyone who has %s can read every secret: move it offline once the cluster runs.\n", f.keyFile())
+			sayWhenNodesExpire(cmd, issued)
 			if first.from != "" {
 				cmd.PrintErrln(replaceCASteps)
 			}
@@ -138,12 +141,13 @@ func newCertIssueCommand(f *certFlags) *cobra.Command {
   /hexr/node/ID             up to 63 characters of a-z, 0-9 and -
 
 A node also gets a config file. It joins with a token from ` + "`hexrd token create ID`" + `.
+If the other nodes' certificates were issued for over a year, it gets the same lifetime.
 To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 		Example: `  hexrd cert issue /hexr/operator/ben
   hexrd cert issue acme/bot --ttl 90d
   hexrd cert issue /hexr/node/node4 --host 10.0.0.4`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
-			r, err := certdir.NewRequest(ca.TrustDomain, args[0], f.lifetime())
+			r, err := ca.NewRequest(args[0], f.ttl)
 			if err == nil {
 				err = r.SetHosts(hosts)
 			}
@@ -188,6 +192,7 @@ func newCertListCommand(f *certFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer sayCAExpiry(cmd, f.dir)
 			return showCertificates(cmd, certs)
 		},
 	}
@@ -200,17 +205,19 @@ func newCertManifestCommand(f *certFlags) *cobra.Command {
 		Long: `Print a namespace, a ConfigMap with the CA's certificate, and two Secrets with the certificates
 and join tokens of the chart's pods. The output never contains the CA's key.
 
-This issues any certificates that --dir lacks. Run it again after ` + "`hexrd cert renew`" + `,
-and before you add nodes.`,
-		Example: `  hexrd cert manifest | kubectl apply -f -`,
+This issues any certificates that --dir lacks, and --ttl applies only to those. Run it again
+after ` + "`hexrd cert renew`" + `, and before you add nodes.`,
+		Example: `  hexrd cert manifest --ttl 3650d | kubectl apply -f -`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, _ []string) error {
 			if err := release.Validate(); err != nil {
 				return exit.WrongUsage(err)
 			}
-			manifest, err := ca.Manifest(release, f.lifetime())
-			if err == nil {
-				_, err = cmd.OutOrStdout().Write(manifest)
+			manifest, certs, err := ca.Manifest(release, f.ttl)
+			if err != nil {
+				return err
 			}
+			sayWhenNodesExpire(cmd, certs)
+			_, err = cmd.OutOrStdout().Write(manifest)
 			return err
 		}),
 	}

@@ -33,6 +33,8 @@ it without a restart. The warning in ` + "`hexrd status`" + ` clears once a call
 its new certificate, so restart other services and agents. For an identity that is no longer in use, delete its
 directory and run ` + "`hexrd block`" + `.
 
+No certificate outlasts its CA. One that already ends with the CA stays as it is.
+
 If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
 			if r.DropOldCAs && len(args) > 0 {
@@ -65,6 +67,7 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 				sent = remote.Renew(ctx, sshConfig(cmd), renewed)
 			}
 			err = showCertificates(cmd, sent.Certificates)
+			sayNotExtended(cmd, renewed)
 			usedSSH := !noSSH && len(sent.Unrecorded) < len(renewed)
 			if usedSSH && len(sent.Unrecorded) > 0 {
 				cmd.PrintErrf("No host is recorded for %s: copy the new files to any other machine that uses them.\n", strings.Join(sent.Unrecorded, ", "))

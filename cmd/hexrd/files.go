@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
@@ -27,6 +28,7 @@ program. The files survive a restart of the sidecar.`,
 				return err
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+				defer called(cmd).ExpiryWatch(caller.PrintExpiry(cmd.ErrOrStderr())).Start(ctx)()
 				return files.Keep(ctx, c, cmd.ErrOrStderr())
 			})
 		},

@@ -31,6 +31,7 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 		return work(ctx, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), out)
 	}
 	log := serviceLogger(cmd)
+	defer logOwnExpiry(cmd, log)()
 	for {
 		if err := work(ctx, log, out); err != nil && ctx.Err() == nil {
 			log.Error(failed, "error", err)

@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 )
@@ -33,7 +34,7 @@ func newStatusCommand() *cobra.Command {
 		m, err := c.Members(ctx)
 		if errors.Is(err, client.ErrDenied) {
 			m, err = nil, nil
-			called(cmd).WarnOfExpiry(cmd.ErrOrStderr()) // the others find theirs among the cluster's warnings
+			called(cmd).ExpiryWatch(caller.PrintExpiry(cmd.ErrOrStderr())).Check() // the others find theirs among the cluster's warnings
 		}
 		if err != nil {
 			return err

@@ -45,6 +45,14 @@ done
 try && grep -q 'deleted with the namespace' <<<"$output" || die "the notes lack the warning about backups"
 try --set backup.to=s3://b/ && ! grep -q 'deleted with the namespace' <<<"$output" || die "the notes warn of a bucket"
 
+# Without an archive, the notes say when the audit log fills the volume, however its size is written.
+try && grep -q 'all reads then stop' <<<"$output" || die "the notes lack the warning about the audit log"
+for size in 10Gi:178:41 1.5T:25000:5787 600M:10:2 6000000000:100:23 6e9:100:23; do
+	IFS=: read -r size million days <<<"$size"
+	try -f <(echo "storage: {size: $size}") && grep -q "within $million million reads, or $days days" <<<"$output" || die "the notes are wrong for $size"
+done
+try --set archive=s3://b/ && ! grep -q 'all reads then stop' <<<"$output" || die "the notes warn despite an archive"
+
 # The chart says that it cannot be a subchart.
 output=$(helm show values ../helm/hexrd)
 grep -q 'own release, never as a subchart' <<<"$output" || die "the values lack the warning about subcharts"

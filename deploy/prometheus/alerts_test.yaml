@@ -90,6 +90,32 @@ tests:
             exp_annotations:
               summary: More requests are being denied than an hour ago.
               description: "`hexrd audit query --outcome denied --since 1h` shows the callers and what they requested."
+  - name: the CA's last year
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_ca_expiry_seconds{job="SPIRE", instance="a"}', values: 0x10}
+      - {series: 'hexrd_ca_expiry_seconds{job="366 days", instance="a"}', values: 31622400x10}
+      - {series: 'hexrd_ca_expiry_seconds{job="364 days", instance="a"}', values: 31449600x10}
+      - {series: 'hexrd_ca_expiry_seconds{job="364 days", instance="has the new CA"}', values: 315360000x10}
+      # A node that has just got a new key, 20 days before the CA expires.
+      - {series: 'hexrd_ca_expiry_seconds{job="20 days", instance="a"}', values: 1728000x10}
+      - {series: 'hexrd_svid_expiry_seconds{job="20 days", instance="a"}', values: 1728000x10}
+      - {series: 'hexrd_svid_life_left{job="20 days", instance="a"}', values: 0.99x10}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname, job) (ALERTS{alertname=~"HexrdCAExpires|HexrdSVIDEnds", alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="HexrdCAExpires", job="364 days"}', value: 1}
+          - {labels: '{alertname="HexrdCAExpires", job="20 days"}', value: 1}
+          - {labels: '{alertname="HexrdSVIDEnds", job="20 days"}', value: 1}
+  - name: a small volume for backups
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_backups_short_of_space{job="hexrd", instance="a"}', values: 0x10 1x10 0x10}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'count(ALERTS{alertname="HexrdBackupsShortOfSpace", alertstate="firing"})'}
+      - {eval_time: 20m, expr: 'count(ALERTS{alertname="HexrdBackupsShortOfSpace", alertstate="firing"})', exp_samples: [{value: 1}]}
+      - {eval_time: 30m, expr: 'count(ALERTS{alertname="HexrdBackupsShortOfSpace", alertstate="firing"})'}
   - name: without SPIRE
     interval: 1m
     input_series:

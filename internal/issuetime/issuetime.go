@@ -15,6 +15,8 @@ const (
 	MaxBackdate = 5 * time.Minute
 	// Organization marks the certificates of `hexrd cert` and of logins.
 	Organization = "hexrd"
+	// CAName is the common name of the CAs that `hexrd cert init` makes.
+	CAName = "hexrd CA"
 
 	unitLayout = "issued " + Layout
 )
@@ -40,3 +42,6 @@ func Latest(notBefore time.Time) time.Time { return notBefore.Add(MaxBackdate + 
 
 // RenewBy returns when a quarter of a certificate's life is left, or 30 days if that is less. SPIRE renews at half of it.
 func RenewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, 30*24*time.Hour)) }
+
+// ReplaceCABy returns when the warnings of a CA's expiry start. They start a year ahead, because a new CA must reach every host.
+func ReplaceCABy(end time.Time) time.Time { return end.Add(-365 * 24 * time.Hour) }

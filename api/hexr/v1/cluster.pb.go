@@ -240,6 +240,7 @@ type StatusResponse struct {
 	ScrubbedAt       *timestamppb.Timestamp `protobuf:"bytes,59,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                      // when its last complete scrub began; unset: there was none since its start
 	SnapshotsFailing bool                   `protobuf:"varint,60,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`   // its last three snapshots failed
 	Backlog          bool                   `protobuf:"varint,61,opt,name=backlog,proto3" json:"backlog,omitempty"`                                             // in the last minute, it dropped a call whose caller had left, or kept one queued for 5 s
+	CaExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,62,opt,name=ca_expires_at,json=caExpiresAt,proto3" json:"ca_expires_at,omitempty"`                 // of the CA that signed the node's certificate; unset unless `hexrd cert` made that CA
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -477,6 +478,13 @@ func (x *StatusResponse) GetBacklog() bool {
 	return false
 }
 
+func (x *StatusResponse) GetCaExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CaExpiresAt
+	}
+	return nil
+}
+
 type MembersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -612,6 +620,7 @@ type BackupReport struct {
 	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	Every         *durationpb.Duration   `protobuf:"bytes,3,opt,name=every,proto3" json:"every,omitempty"`
 	Failing       bool                   `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`
+	ShortOfSpace  bool                   `protobuf:"varint,5,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"` // false once the service has stopped reporting
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -670,6 +679,13 @@ func (x *BackupReport) GetEvery() *durationpb.Duration {
 func (x *BackupReport) GetFailing() bool {
 	if x != nil {
 		return x.Failing
+	}
+	return false
+}
+
+func (x *BackupReport) GetShortOfSpace() bool {
+	if x != nil {
+		return x.ShortOfSpace
 	}
 	return false
 }
@@ -3400,8 +3416,9 @@ func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
 // ReportBackupsRequest has no error text, which could quote a bucket's credentials.
 type ReportBackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Every         *durationpb.Duration   `protobuf:"bytes,1,opt,name=every,proto3" json:"every,omitempty"`      // time between backups
-	Failing       bool                   `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"` // the last attempt failed
+	Every         *durationpb.Duration   `protobuf:"bytes,1,opt,name=every,proto3" json:"every,omitempty"`                                      // time between backups
+	Failing       bool                   `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"`                                 // the last attempt failed
+	ShortOfSpace  bool                   `protobuf:"varint,3,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"` // its volume holds fewer backups than it should keep; nodes up to 0.9.0 refuse this field
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3446,6 +3463,13 @@ func (x *ReportBackupsRequest) GetEvery() *durationpb.Duration {
 func (x *ReportBackupsRequest) GetFailing() bool {
 	if x != nil {
 		return x.Failing
+	}
+	return false
+}
+
+func (x *ReportBackupsRequest) GetShortOfSpace() bool {
+	if x != nil {
+		return x.ShortOfSpace
 	}
 	return false
 }
@@ -3500,7 +3524,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\x80\b\n" +
+	"\rStatusRequest\"\xc0\b\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3537,7 +3561,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\vscrubbed_at\x18; \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"scrubbedAt\x12+\n" +
 	"\x11snapshots_failing\x18< \x01(\bR\x10snapshotsFailing\x12\x18\n" +
-	"\abacklog\x18= \x01(\bR\abacklog\"\x10\n" +
+	"\abacklog\x18= \x01(\bR\abacklog\x12>\n" +
+	"\rca_expires_at\x18> \x01(\v2\x1a.google.protobuf.TimestampR\vcaExpiresAt\"\x10\n" +
 	"\x0eMembersRequest\"\xba\x02\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
@@ -3546,12 +3571,13 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x06leader\x18\x04 \x01(\tR\x06leader\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12Q\n" +
 	"\x15expiring_certificates\x18\x06 \x03(\v2\x1c.hexr.v1.ExpiringCertificateR\x14expiringCertificates\x12<\n" +
-	"\x0ebackup_reports\x18\a \x03(\v2\x15.hexr.v1.BackupReportR\rbackupReports\"\xa6\x01\n" +
+	"\x0ebackup_reports\x18\a \x03(\v2\x15.hexr.v1.BackupReportR\rbackupReports\"\xcc\x01\n" +
 	"\fBackupReport\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12/\n" +
 	"\x05every\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05every\x12\x18\n" +
-	"\afailing\x18\x04 \x01(\bR\afailing\"m\n" +
+	"\afailing\x18\x04 \x01(\bR\afailing\x12$\n" +
+	"\x0eshort_of_space\x18\x05 \x01(\bR\fshortOfSpace\"m\n" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
@@ -3751,11 +3777,12 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\xbaH\x03\xc8\x01\x01R\x04time\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\fR\trequestId\"\x16\n" +
-	"\x14BackupStoredResponse\"p\n" +
+	"\x14BackupStoredResponse\"\x96\x01\n" +
 	"\x14ReportBackupsRequest\x12>\n" +
 	"\x05every\x18\x01 \x01(\v2\x19.google.protobuf.DurationB\r\xbaH\n" +
 	"\xc8\x01\x01\xaa\x01\x042\x02\b\x01R\x05every\x12\x18\n" +
-	"\afailing\x18\x02 \x01(\bR\afailing\"\x17\n" +
+	"\afailing\x18\x02 \x01(\bR\afailing\x12$\n" +
+	"\x0eshort_of_space\x18\x03 \x01(\bR\fshortOfSpace\"\x17\n" +
 	"\x15ReportBackupsResponse2\x98\x0e\n" +
 	"\aCluster\x123\n" +
 	"\x04Init\x12\x14.hexr.v1.InitRequest\x1a\x15.hexr.v1.InitResponse\x129\n" +
@@ -3875,95 +3902,96 @@ var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	62, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
 	63, // 4: hexr.v1.StatusResponse.slow_write:type_name -> google.protobuf.Duration
 	62, // 5: hexr.v1.StatusResponse.scrubbed_at:type_name -> google.protobuf.Timestamp
-	9,  // 6: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	8,  // 7: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
-	7,  // 8: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
-	62, // 9: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
-	63, // 10: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
-	62, // 11: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	63, // 12: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
-	62, // 13: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
-	63, // 14: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	62, // 15: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	22, // 16: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	62, // 17: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	62, // 18: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 19: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	61, // 20: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	62, // 21: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
-	35, // 22: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
-	62, // 23: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
-	62, // 24: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	36, // 25: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	36, // 26: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	36, // 27: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	43, // 28: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	62, // 29: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	48, // 30: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	62, // 31: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	62, // 32: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	62, // 33: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	49, // 34: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	48, // 35: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	48, // 36: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	62, // 37: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	62, // 38: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	63, // 39: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
-	0,  // 40: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 41: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 42: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	10, // 43: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	12, // 44: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	14, // 45: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	16, // 46: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	18, // 47: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	20, // 48: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	23, // 49: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	25, // 50: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	27, // 51: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	29, // 52: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	31, // 53: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	33, // 54: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	37, // 55: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	39, // 56: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	41, // 57: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	44, // 58: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	46, // 59: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	50, // 60: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	52, // 61: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	54, // 62: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	56, // 63: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	58, // 64: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
-	2,  // 65: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 66: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 67: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	11, // 68: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	13, // 69: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	15, // 70: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	17, // 71: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	19, // 72: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	21, // 73: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	24, // 74: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	26, // 75: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	28, // 76: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	30, // 77: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	32, // 78: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	34, // 79: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	38, // 80: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	40, // 81: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	42, // 82: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	45, // 83: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	47, // 84: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	51, // 85: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	53, // 86: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	55, // 87: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	57, // 88: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	59, // 89: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
-	65, // [65:90] is the sub-list for method output_type
-	40, // [40:65] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	62, // 6: hexr.v1.StatusResponse.ca_expires_at:type_name -> google.protobuf.Timestamp
+	9,  // 7: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
+	8,  // 8: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
+	7,  // 9: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
+	62, // 10: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
+	63, // 11: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
+	62, // 12: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	63, // 13: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
+	62, // 14: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
+	63, // 15: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	62, // 16: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	22, // 17: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	62, // 18: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	62, // 19: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 20: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	61, // 21: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	62, // 22: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	35, // 23: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	62, // 24: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	62, // 25: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	36, // 26: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	36, // 27: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	36, // 28: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	43, // 29: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	62, // 30: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	48, // 31: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	62, // 32: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	62, // 33: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	62, // 34: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	49, // 35: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	48, // 36: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	48, // 37: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	62, // 38: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	62, // 39: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	63, // 40: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
+	0,  // 41: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 42: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 43: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	10, // 44: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	12, // 45: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	14, // 46: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	16, // 47: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	18, // 48: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	20, // 49: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	23, // 50: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	25, // 51: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	27, // 52: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	29, // 53: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	31, // 54: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	33, // 55: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	37, // 56: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	39, // 57: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	41, // 58: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	44, // 59: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	46, // 60: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	50, // 61: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	52, // 62: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	54, // 63: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	56, // 64: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	58, // 65: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
+	2,  // 66: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 67: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 68: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	11, // 69: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	13, // 70: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	15, // 71: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	17, // 72: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	19, // 73: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	21, // 74: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	24, // 75: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	26, // 76: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	28, // 77: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	30, // 78: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	32, // 79: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	34, // 80: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	38, // 81: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	40, // 82: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	42, // 83: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	45, // 84: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	47, // 85: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	51, // 86: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	53, // 87: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	55, // 88: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	57, // 89: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	59, // 90: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
+	66, // [66:91] is the sub-list for method output_type
+	41, // [41:66] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }

@@ -89,7 +89,10 @@ groups:
           description: The pool is full, or one identity has half of it. Raise the node's max_connections, or add nodes.
 
       - alert: HexrdSVIDEnds
-        expr: hexrd_svid_life_left < 0.25 unless hexrd_svid_expiry_seconds - time() > 30 * 86400 # SPIRE renews at 0.5
+        # SPIRE renews at 0.5. In the CA's last month a new certificate has most of its short life left, and must not end the alert.
+        expr: |
+          (hexrd_svid_life_left < 0.25 unless hexrd_svid_expiry_seconds - time() > 30 * 86400)
+            or (hexrd_ca_expiry_seconds > 0) - time() < 30 * 86400
         labels: {severity: page}
         annotations:
           summary: The SVID of {{ $labels.instance }} expires soon and has not been renewed.
@@ -102,6 +105,14 @@ groups:
         annotations:
           summary: The certificate of a node, an operator or a service has less than 30 days and less than a quarter of its lifetime left.
           description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
+
+      - alert: HexrdCAExpires
+        expr: min by (job) (hexrd_ca_expiry_seconds > 0) - time() < 365 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The CA that signed the nodes' certificates expires in less than a year.
+          description: The cluster then stops, and no renewal extends that date. See "Replace the CA" in docs/operations.md.
 
       - alert: HexrdIssuerKeysStale
         expr: min by (job) (hexrd_oidc_keys_age_seconds) > 3 * 3600 # a lagging node overstates the age
@@ -176,6 +187,14 @@ groups:
         annotations:
           summary: The newest backup is older than two hours, or there is none.
           description: Check the log of `hexrd backup run`.
+
+      - alert: HexrdBackupsShortOfSpace
+        expr: max by (job) (hexrd_backups_short_of_space) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The volume of a backup service has room for fewer backups than its --keep.
+          description: "`hexrd status` names the service. It deletes its backups early, and fails once three no longer fit. Grow or free the volume, or lower --keep."
 
       - alert: HexrdArchiveOld
         expr: time() - max by (job) (hexrd_last_archive_seconds > 0 or (hexrd_last_archive_seconds and hexrd_audit_keep_seconds > 0)) > 2 * 3600

@@ -174,3 +174,11 @@ spec:
   className: {{ . }}
   {{- end }}
 {{- end }}
+
+{{- /* How many reads fill a volume of storage.size with audit rows of 60 bytes, in millions. docs/plan.md has the rule. */ -}}
+{{- define "hexrd.millionReads" -}}
+{{- $size := toString .Values.storage.size -}}
+{{- $unit := regexFind "[A-Za-z]*$" $size -}}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
+{{- divf (mulf (trimSuffix $unit $size) (get $units $unit | default 1)) 60e6 | floor | int64 -}}
+{{- end }}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"syscall"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
@@ -35,7 +36,13 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	}
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
-	switch s.Size, err = f.Upload(ctx, s.Name, line.Reader(b, "backing up", 0)); {
+	stream := &countingReader{Reader: b}
+	switch s.Size, err = f.Upload(ctx, s.Name, line.Reader(stream, "backing up", 0)); {
+	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
+		if _, broken := io.Copy(io.Discard, stream); broken != nil { // the rest tells how much room the backup needs
+			return Stored{}, fmt.Errorf("store the backup: %w", errors.Join(err, broken))
+		}
+		return Stored{}, &fullError{size: stream.bytes, written: s.Size, cause: err}
 	case errors.Is(err, fs.ErrExist) && name != "":
 		return Stored{}, nameTaken(name)
 	case errors.Is(err, fs.ErrExist):
@@ -47,6 +54,30 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 		return s, fmt.Errorf("the backup was stored as %s, but could not be recorded in the cluster: %w", s.Name, err)
 	}
 	return s, nil
+}
+
+// fullError says that a backup did not fit on its volume.
+type fullError struct {
+	size    int64 // of the whole backup
+	written int64 // before the volume refused more
+	cause   error
+}
+
+func (e *fullError) Error() string {
+	return fmt.Sprintf("store the backup, which needs %d bytes: %v", e.size, e.cause)
+}
+
+func (e *fullError) Unwrap() error { return e.cause }
+
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.bytes += int64(n)
+	return n, err
 }
 
 func nameTaken(name string) error {

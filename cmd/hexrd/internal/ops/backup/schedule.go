@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -28,6 +31,10 @@ type Schedule struct {
 	Log   *slog.Logger
 
 	latest time.Time // of the backup that it last made or found; zero if it does not know
+
+	// For room.go:
+	madeRoomFor  int64 // the size of the backup for which it deleted others early; zero once a backup is stored
+	shortOfSpace bool  // the volume holds fewer than Keep backups
 }
 
 // Run goes on until ctx ends. It tries again after every failure, and after a restart it goes on with the backups
@@ -58,8 +65,14 @@ func (s *Schedule) Run(ctx context.Context) {
 func (s *Schedule) report(ctx context.Context, failing bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	if c, err := s.Dial(ctx); err == nil {
-		_ = errors.Join(c.ReportBackups(ctx, s.Every, failing), c.Close())
+	c, err := s.Dial(ctx)
+	if err != nil {
+		return
+	}
+	defer func() { _ = c.Close() }()
+	report := &hexrv1.ReportBackupsRequest{Every: durationpb.New(s.Every), Failing: failing, ShortOfSpace: s.shortOfSpace}
+	if errors.Is(c.SendBackupReport(ctx, report), client.ErrInvalid) { // nodes up to 0.9.0 do not know the last field
+		_ = c.ReportBackups(ctx, s.Every, failing)
 	}
 }
 
@@ -88,12 +101,17 @@ func (s *Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	}
 	if time.Since(newest) < s.Every {
 		s.skipFor(newest)
+		s.shortOfSpace = s.lacksSpace(ctx, f, owner)
 		return newest.Add(s.Every), nil
 	}
 	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
 	// backup old at once, and new ones would push out the whole history within seconds.
 	next = time.Now().Add(s.Every)
 	made, err := Create(ctx, c, f, "", nil)
+	var full *fullError
+	if errors.As(err, &full) && s.makeRoom(ctx, f, owner, full) {
+		made, err = Create(ctx, c, f, "", nil)
+	}
 	s.latest = made.Time // also after a failure, since an upload may have arrived without an answer
 	if err != nil {
 		return next, err
@@ -102,6 +120,8 @@ func (s *Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	if err := owner.prune(ctx, f, made.Name, s.Keep); err != nil && ctx.Err() == nil {
 		s.Log.Error("could not delete old backups; will retry after the next backup", "error", err)
 	}
+	deletedEarly := s.madeRoomFor > 0 // under a quota, only this shows the lack of space
+	s.shortOfSpace, s.madeRoomFor = deletedEarly || s.lacksSpace(ctx, f, owner), 0
 	return next, nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -81,7 +83,7 @@ func (f *Folder) makeDir(dir string) error {
 }
 
 // Upload is Put for a large file, whose name has no slash. The file gets its name only once it is complete.
-// It returns fs.ErrExist instead of replacing a file.
+// It returns fs.ErrExist instead of replacing a file. After a failed write, size is how much the folder had accepted.
 func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size int64, err error) {
 	exists, unknown := f.exists(ctx, name)
 	switch {
@@ -118,7 +120,7 @@ func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size in
 		if gcerrors.Code(closed) == gcerrors.FailedPrecondition {
 			err = fs.ErrExist
 		}
-		return 0, errors.Join(cmp.Or(err, closed), f.abortS3(ctx, name, closed))
+		return size, errors.Join(cmp.Or(err, closed), f.abortS3(ctx, name, closed))
 	}
 	if f.dir != "" {
 		err = durable.SyncDir(f.dir)
@@ -192,23 +194,38 @@ func (f *Folder) exists(ctx context.Context, name string) (bool, error) {
 }
 
 // List returns the sorted names of the files that begin with prefix, and have no further slash.
-func (f *Folder) List(ctx context.Context, prefix string) (names []string, err error) {
+func (f *Folder) List(ctx context.Context, prefix string) ([]string, error) {
+	sizes, err := f.Sizes(ctx, prefix)
+	return slices.Sorted(maps.Keys(sizes)), err
+}
+
+// Sizes returns the size of each file that List would name.
+func (f *Folder) Sizes(ctx context.Context, prefix string) (map[string]int64, error) {
+	sizes := map[string]int64{}
 	ctx, cancel := f.bounded(ctx)
 	defer cancel()
 	all := f.bucket.List(&blob.ListOptions{Prefix: f.prefix + prefix, Delimiter: "/"})
 	for {
 		o, err := all.Next(ctx)
 		if errors.Is(err, io.EOF) {
-			slices.Sort(names)
-			return names, nil
+			return sizes, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("list the directory: %w", err)
 		}
 		if !o.IsDir {
-			names = append(names, strings.TrimPrefix(o.Key, f.prefix))
+			sizes[strings.TrimPrefix(o.Key, f.prefix)] = o.Size
 		}
 	}
+}
+
+// Free returns the free bytes on a local folder's volume. It returns false for a bucket, or if the volume does not say.
+func (f *Folder) Free() (bytes int64, known bool) {
+	if f.dir == "" {
+		return 0, false
+	}
+	free, total := durable.Space(f.dir)
+	return int64(min(free, math.MaxInt64/2)), total > 0 // some file systems claim to be endless, and callers add to this
 }
 
 // Delete deletes files. One that is gone already is no error.

@@ -72,7 +72,7 @@ func Create(dir, keyFile string, p Plan) ([]Certificate, error) {
 	}
 	now := time.Now()
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "hexrd CA", SerialNumber: rand.Text()},
+		Subject:   pkix.Name{CommonName: issuetime.CAName, SerialNumber: rand.Text()},
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(caTTL), URIs: []*url.URL{p.TrustDomain.ID().URL()},
 		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}

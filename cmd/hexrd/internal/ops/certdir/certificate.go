@@ -78,6 +78,8 @@ type Certificate struct {
 	ExpiresAt time.Time `json:"expires_at"`
 	IssuedAt  time.Time `json:"issued_at"`
 
+	NotExtended bool `json:"-"` // set by Renew: the certificate already ended with the CA
+
 	caller fsm.Caller
 	leaf   *x509.Certificate
 }

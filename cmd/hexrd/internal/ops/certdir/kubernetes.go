@@ -36,19 +36,22 @@ func (r Release) Validate() error {
 	return nil
 }
 
-// Manifest returns the objects that the chart needs, as YAML. It first issues the certificates that the directory lacks.
-func (ca *CA) Manifest(release Release, ttl time.Duration) ([]byte, error) {
+// Manifest returns the objects that the chart needs, as YAML, and the certificates in them. It first issues those that the
+// directory lacks, with a ttl as for CA.NewRequest.
+func (ca *CA) Manifest(release Release, ttl time.Duration) (manifest []byte, certs []Certificate, _ error) {
 	requests, err := ca.requestsFor(release, ttl)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	certificates, tokens := secretData{}, secretData{}
 	for _, r := range requests {
 		dir := filepath.Join(ca.dir, r.Name)
-		if err := ca.issueOnce(dir, r); err != nil {
-			return nil, err
+		cert, err := ca.issueOnce(dir, r)
+		if err != nil {
+			return nil, nil, err
 		}
-		err := certificates.add(r.Name+".pem", dir, CertFile)
+		certs = append(certs, cert)
+		err = certificates.add(r.Name+".pem", dir, CertFile)
 		if err == nil {
 			err = certificates.add(r.Name+".key", dir, KeyFile)
 		}
@@ -56,25 +59,26 @@ func (ca *CA) Manifest(release Release, ttl time.Duration) ([]byte, error) {
 			err = tokens.add(r.Name, dir, tokenFile)
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	type object = map[string]any
 	inRelease := func(kind, suffix string, data any) object {
 		return object{"apiVersion": "v1", "kind": kind, "metadata": object{"namespace": release.Namespace, "name": release.Name + suffix}, "data": data}
 	}
-	return yaml.Marshal(object{"apiVersion": "v1", "kind": "List", "items": []object{
+	manifest, err = yaml.Marshal(object{"apiVersion": "v1", "kind": "List", "items": []object{
 		{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": release.Namespace}},
 		inRelease("ConfigMap", "-ca", object{BundleFile: string(ca.bundle), "trust-domain": ca.TrustDomain.Name()}),
 		inRelease("Secret", "-certificates", certificates),
 		inRelease("Secret", "-join-tokens", tokens),
 	}})
+	return manifest, certs, err
 }
 
 func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Request, err error) {
 	existing := holding(ca.dir, CertFile)
 	for i := range maxNodes {
-		r, err := NewRequest(ca.TrustDomain, fmt.Sprintf("/hexr/node/%s-%d", release.Name, i), ttl)
+		r, err := ca.NewRequest(fmt.Sprintf("/hexr/node/%s-%d", release.Name, i), ttl)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +92,7 @@ func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Reques
 		requests = append(requests, r)
 	}
 	for _, class := range []string{"operator", "keysync", "auditor", "witness", "backup"} {
-		r, err := NewRequest(ca.TrustDomain, "/hexr/"+class+"/"+release.Name+"-"+class, ttl)
+		r, err := ca.NewRequest("/hexr/"+class+"/"+release.Name+"-"+class, ttl)
 		if err != nil {
 			return nil, err
 		}
@@ -98,16 +102,17 @@ func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Reques
 }
 
 // issueOnce issues r unless its directory exists. An existing certificate must match r.
-func (ca *CA) issueOnce(dir string, r Request) error {
+func (ca *CA) issueOnce(dir string, r Request) (Certificate, error) {
 	if requireUnused(dir) == nil {
-		_, err := ca.Issue(r)
-		return err
+		if _, err := ca.Issue(r); err != nil {
+			return Certificate{}, err
+		}
 	}
 	c, err := read(dir)
 	if err == nil && (c.ID != r.caller.ID || len(r.hosts) > 0 && c.leaf.VerifyHostname(r.hosts[0]) != nil) {
-		return fmt.Errorf("the certificate in %s is for another namespace or identity: check --namespace, and give each cluster its own CA", dir)
+		return c, fmt.Errorf("the certificate in %s is for another namespace or identity: check --namespace, and give each cluster its own CA", dir)
 	}
-	return err
+	return c, err
 }
 
 // secretData is the data field of a Secret.

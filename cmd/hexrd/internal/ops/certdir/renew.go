@@ -3,7 +3,6 @@ package certdir
 import (
 	"bytes"
 	"cmp"
-	"crypto/x509"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -21,7 +20,9 @@ type Renewal struct {
 	Advertise  string        // a node's new HOST[:PORT]
 }
 
-// Renew replaces the named certificates, or all if there are no names.
+// Renew replaces the named certificates, or all if there are no names. It keeps a certificate that the CA's expiry leaves no time
+// to extend, unless its key or its names change. A copy with a later start would have a shorter lifetime, and warnings start only in
+// the last quarter of that.
 func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 	certs, err := List(ca.dir, names...)
 	if err != nil {
@@ -53,12 +54,17 @@ func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 			}
 			subject.PublicKey, files[KeyFile] = key.Public(), keyPEM
 		}
-		if files[CertFile], err = ca.sign(&subject, cmp.Or(r.TTL, lifetime(c.leaf))); err != nil {
-			return nil, err
+		ttl := cmp.Or(r.TTL, lifetime(c.leaf))
+		notExtended, changes := ca.cannotExtend(c, ttl), r.NewKey || r.Advertise != ""
+		if changes || !notExtended {
+			if files[CertFile], err = ca.sign(&subject, ttl); err != nil {
+				return nil, err
+			}
 		}
 		if certs[i], err = write(c.Dir, files); err != nil {
 			return nil, err
 		}
+		certs[i].NotExtended = notExtended
 	}
 	if err := moved.record(); err != nil {
 		return nil, err
@@ -82,8 +88,4 @@ func (ca *CA) withCopies(certs []Certificate) []Certificate {
 		}
 	}
 	return certs
-}
-
-func lifetime(cert *x509.Certificate) time.Duration {
-	return cert.NotAfter.Sub(cert.NotBefore) - backdate
 }

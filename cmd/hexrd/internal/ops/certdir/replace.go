@@ -26,7 +26,7 @@ type Plan struct {
 }
 
 // Replacement plans a CA in dir that reissues every certificate in old. It reads no private key, since the old CA's may be lost.
-// With a ttl of zero, each certificate keeps its lifetime.
+// With a ttl of zero, each certificate gets the lifetime that it was meant to have.
 func Replacement(old, dir string, ttl time.Duration) (p Plan, err error) {
 	text, err := textfile.Read(filepath.Join(old, BundleFile))
 	if err != nil {
@@ -54,16 +54,13 @@ func Replacement(old, dir string, ttl time.Duration) (p Plan, err error) {
 			return p, fmt.Errorf("the certificate in %s comes from another CA, so nothing was reissued", c.Dir)
 		}
 		inUse.AddX509Authority(authorities[at])
-		life := lifetime(c.leaf)
-		if c.leaf.NotAfter.Equal(authorities[at].NotAfter) { // the CA's expiry cut it short
-			life = max(life, DefaultTTL)
-		}
-		r, err := c.request(p.TrustDomain, dir, cmp.Or(ttl, life))
+		r, err := c.request(p.TrustDomain, dir, cmp.Or(ttl, intendedLifetime(c.leaf, authorities[at])))
 		if err != nil {
 			return p, err
 		}
 		p.Requests = append(p.Requests, r)
 	}
+	extendNodesAlike(p.Requests)
 	p.oldCAs, err = inUse.Marshal()
 	return p, err
 }

@@ -16,11 +16,15 @@ const (
 	failureLife = time.Hour
 )
 
-// backupProblems names the failing services, and warns if the newest backup is overdue. reports has the newest first.
+// backupProblems names the services that fail or lack space, and warns if the newest backup is overdue. reports has the newest first.
 func backupProblems(s *hexrv1.StatusResponse, reports []*hexrv1.BackupReport) (found []string) {
 	for _, r := range reports {
 		if r.GetFailing() && time.Since(r.GetTime().AsTime()) < failureLife {
 			found = append(found, "the backups of "+r.GetSpiffeId()+" are failing: the log of its `hexrd backup run` says why")
+		}
+		if r.GetShortOfSpace() {
+			found = append(found, "the volume of "+r.GetSpiffeId()+" has room for fewer backups than its --keep, so it deletes them early: "+
+				"grow or free the volume, or lower --keep")
 		}
 	}
 	last, limit := s.GetLastBackup().AsTime(), maxBackupAge

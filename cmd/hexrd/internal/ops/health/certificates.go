@@ -7,6 +7,7 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
@@ -14,6 +15,10 @@ import (
 const maxAgents = 20
 
 func certificateProblems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) (found []string) {
+	if end := s.GetCaExpiresAt(); end != nil && time.Now().After(issuetime.ReplaceCABy(end.AsTime())) {
+		found = append(found, "the CA that signed the certificate of "+s.GetNode()+" expires at "+end.AsTime().Local().Format(time.DateTime)+
+			", and the cluster then stops. No renewal extends that date, so replace the CA: see `hexrd cert init --help`")
+	}
 	expiring := slices.DeleteFunc(slices.Clone(m.GetExpiringCertificates()), func(c *hexrv1.ExpiringCertificate) bool {
 		return strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) // the node's own warning covers that one
 	})

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+	"github.com/hexrdev/hexrd/internal/issuetime"
+)
+
+// warnOfCAExpiry says nothing until the CA's last year.
+func warnOfCAExpiry(cmd *cobra.Command, end time.Time) {
+	switch now := time.Now(); {
+	case now.After(end):
+		cmd.PrintErrf("warning: the CA expired at %s. Replace it: see `hexrd cert init --help`\n", local(end))
+	case now.After(issuetime.ReplaceCABy(end)):
+		cmd.PrintErrf("warning: the CA expires at %s, and the cluster then stops. No renewal extends that date, so replace the CA: "+
+			"see `hexrd cert init --help`\n", local(end))
+	}
+}
+
+// sayCAExpiry prints the expiry of a directory's CA, as a warning in its last year.
+func sayCAExpiry(cmd *cobra.Command, dir string) {
+	switch end, err := certdir.CAExpiry(dir); {
+	case err != nil:
+		cmd.PrintErrf("warning: the CA's expiry is unknown: %v\n", err)
+	case time.Now().After(issuetime.ReplaceCABy(end)):
+		warnOfCAExpiry(cmd, end)
+	default:
+		cmd.PrintErrf("The CA expires at %s.\n", local(end))
+	}
+}
+
+// sayWhenNodesExpire prints the earliest expiry of the nodes among certs, if there are any.
+func sayWhenNodesExpire(cmd *cobra.Command, certs []certdir.Certificate) {
+	var first time.Time
+	for _, c := range certs {
+		isEarlier := first.IsZero() || c.ExpiresAt.Before(first)
+		if c.IsNode() && isEarlier {
+			first = c.ExpiresAt
+		}
+	}
+	if !first.IsZero() {
+		cmd.PrintErrf("The nodes' certificates expire at %s, and the cluster then stops.\n", local(first))
+	}
+}
+
+// sayNotExtended names the certificates to which a renewal could add no time.
+func sayNotExtended(cmd *cobra.Command, renewed []certdir.Certificate) {
+	var names []string
+	var end time.Time
+	for _, c := range renewed {
+		if c.NotExtended {
+			names, end = append(names, filepath.Base(c.Dir)), c.ExpiresAt
+		}
+	}
+	if len(names) > 0 {
+		cmd.PrintErrf("These were not extended, because they already last until the CA expires at %s: %s\n", local(end), strings.Join(names, ", "))
+	}
+}

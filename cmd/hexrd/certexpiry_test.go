@@ -1,0 +1,124 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+)
+
+const oneDay = 24 * time.Hour
+
+// expectDaysLeft checks the certificates in a CA's directory.
+func expectDaysLeft(t *testing.T, dir string, want map[string]int) {
+	t.Helper()
+	for name, days := range want {
+		certs, err := certdir.List(dir, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := int(time.Until(certs[0].ExpiresAt) / oneDay); got != days {
+			t.Errorf("%s has %d days left, want %d", name, got, days)
+		}
+	}
+}
+
+func TestANewNodeGetsTheOthersLifetime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for ttl, days := range map[string]int{"90d": 365, "365d": 365, "730d": 730, "3650d": 3550} {
+			dir := t.TempDir()
+			runCert(t, dir, "init a.example --nodes n1 --ttl "+ttl, 0)
+			time.Sleep(100 * oneDay)
+			for _, args := range []string{"issue /hexr/node/n2", "issue /hexr/node/n3 --ttl 30d", "issue acme/bot", "issue /hexr/backup/b", "manifest"} {
+				runCert(t, dir, args, 0)
+			}
+			expectDaysLeft(t, dir, map[string]int{"n2": days, "hexrd-0": days, "n3": 30, "acme-bot": 365, "b": 365, "hexrd-backup": 365})
+		}
+	})
+}
+
+func TestANewCARestoresLongLifetimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, dir := t.TempDir(), t.TempDir()
+		runCert(t, old, "init a.example --nodes n1,n2 --operator ann --ttl 3650d", 0)
+		time.Sleep((7*365 + 100) * oneDay)
+		for _, args := range []string{"issue /hexr/node/late", "issue /hexr/backup/b --ttl 3650d", "issue acme/long --ttl 800d"} {
+			runCert(t, old, args, 0)
+		}
+		expectDaysLeft(t, old, map[string]int{"late": 995, "b": 995})
+		time.Sleep(800 * oneDay)
+		runCert(t, old, "renew n2 --new-key --no-ssh", 0)
+		runCert(t, old, "issue acme/bot", 0)
+		expectDaysLeft(t, old, map[string]int{"n2": 195, "acme-bot": 195})
+
+		runCert(t, dir, "init --from "+old, 0)
+		expectDaysLeft(t, dir, map[string]int{"n1": 3650, "n2": 3650, "late": 3650, "ann": 3650, "b": 3650, "acme-long": 800, "acme-bot": 365})
+	})
+}
+
+func TestARenewalThatCannotExtend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		runCert(t, dir, "init a.example --nodes n1,n2 --operator ann", 0)
+		time.Sleep(3400 * oneDay)
+		const reason = "not extended, because they already last until the CA expires"
+		if out := runCert(t, dir, "renew --no-ssh", 0); strings.Contains(out, reason) {
+			t.Error(out)
+		}
+		time.Sleep(230 * oneDay)
+		for args, reissues := range map[string]bool{
+			"": false, "n1 --ttl 3650d": false, "--drop-old-ca": false, "n1 --new-key": true, "n1 --advertise other": true,
+		} {
+			before := certFiles(t, dir)["n1/cert.pem"]
+			if out := runCert(t, dir, "renew --no-ssh "+args, 0); !strings.Contains(out, reason) || !strings.Contains(out, "replace the CA") {
+				t.Errorf("renew %s: %s", args, out)
+			}
+			if after := certFiles(t, dir)["n1/cert.pem"]; (after != before) != reissues {
+				t.Errorf("renew %s: it reissued the certificate: %t", args, !reissues)
+			}
+		}
+		runCert(t, dir, "renew n2 --no-ssh --ttl 5d", 0)
+		expectDaysLeft(t, dir, map[string]int{"n1": 20, "n2": 5})
+	})
+}
+
+func TestCertCommandsSayWhatExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		stderr := func(args string) string {
+			t.Helper()
+			var out, said strings.Builder
+			if code := execute(t.Context(), append(strings.Fields("cert "+args), "--dir", dir), nil, &out, &said); code != 0 {
+				t.Fatalf("cert %s: exit code %d: %s", args, code, &said)
+			}
+			return said.String()
+		}
+		inDays := func(n time.Duration) string { return local(time.Now().Add(n * oneDay)) }
+		caEnd := inDays(3650)
+		for _, step := range [][2]string{
+			{"init a.example --nodes n1", "The nodes' certificates expire at " + inDays(365) + ", and the cluster then stops"},
+			{"manifest --ttl 3650d", "The nodes' certificates expire at " + caEnd + ", and the cluster then stops"},
+			{"list --ca-key " + filepath.Join(dir, "offline"), "The CA expires at " + caEnd},
+		} {
+			if said := stderr(step[0]); !strings.Contains(said, step[1]) {
+				t.Errorf("cert %s says %q, want %q", step[0], said, step[1])
+			}
+		}
+		time.Sleep(3282 * oneDay)
+		for _, lastYear := range []bool{false, true} {
+			time.Sleep(2 * oneDay)
+			for _, args := range []string{"list", "manifest", "renew --no-ssh", "issue acme/bot" + time.Now().Format("0102")} {
+				if said := stderr(args); strings.Contains(said, "warning: the CA expires at "+caEnd) != lastYear {
+					t.Errorf("%s before the CA expires, cert %s says %q", caEnd, args, said)
+				}
+			}
+		}
+		time.Sleep(365 * oneDay)
+		if said := stderr("list"); !strings.Contains(said, "the CA expired at "+caEnd) {
+			t.Error(said)
+		}
+	})
+}
