@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -39,6 +42,21 @@ func TestWarningAboutAnArchiverThatNeverWorked(t *testing.T) {
 		}
 		if s, err := c.Operator.Status(t.Context()); err != nil || strings.Contains(s.GetWarning(), "nothing was archived") != want {
 			t.Error(keep, s, err)
+		}
+	}
+}
+
+func TestWarningAboutTheBackupsVolume(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	for _, short := range []bool{true, false} {
+		report := &hexrv1.ReportBackupsRequest{Every: durationpb.New(time.Hour), ShortOfSpace: short}
+		if err := c.Client("/hexr/backup/b").SendBackupReport(t.Context(), report); err != nil {
+			t.Fatal(err)
+		}
+		_, metrics := fetchPage(t, c.HTTP("/hexr/scraper/s"), "https://"+c.Addr()+"/metrics")
+		if strings.Contains(metrics, "\nhexrd_backups_short_of_space 1\n") != short {
+			t.Errorf("the metric should be %t", short)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import re
 
 from conftest import BILLING_KEY, KEYS, NODE_ROLE, assignments, boot, destroy, power_off
 from guide import commands, fenced, follow
+from reader import Reader
 from shell import Shell
 
 RUN = commands("Check what the agent gets")[0].split(" -- ")[0]
@@ -180,15 +181,24 @@ def test_renewal(sh):
     sh("mv admin offline")
     advice = re.search("hexrd cert renew /PATH/TO/admin.*", follow(sh, "Renew"))[0]
     sh(advice.replace("/PATH/TO", "$HOME/offline") + " && mv offline/admin .")
-    assert certificates.isdisjoint(sh("sha256sum */cert.pem").splitlines())
+    renewed = set(sh("sha256sum */cert.pem").splitlines()) - certificates
+    assert {line.split()[1] for line in renewed} == {f"{name}/cert.pem" for name in ("broker", "researcher", "writer")}
     assert_all_are_installed(sh)
+
+    sh(f"hexrd cert renew --ttl 365d {CA_KEY}")  # as in a cluster that was installed with the defaults
     sh.wait_for("ssh root@node1 journalctl -u hexrd | grep 'identity files reloaded'")
+    admin = Reader(sh, sh.directory)
+    admin.follow("plan.md", "Certificate lifetimes")
+    admin.follow("operations.md", "Use idle certificates once")
+    lasts_nine_years = f"openssl x509 -noout -checkend {9 * 365 * 86400} -in"
+    sh(f"{lasts_nine_years} node3/cert.pem && {lasts_nine_years} backup/cert.pem && ! {lasts_nine_years} writer/cert.pem")
+    assert_all_are_installed(sh)
     assert sh(unchanged) == before
 
 
 def test_a_renewal_leaves_stopped_units_stopped(sh: Shell) -> None:
     sh("ssh root@node1 systemctl disable --now hexrd@keysync && ssh root@node4 systemctl stop hexrd")
-    report = sh(f"hexrd cert renew keysync node4 {CA_KEY} 2>&1")
+    report = sh(f"hexrd cert renew keysync node4 --ttl 400d {CA_KEY} 2>&1")
     assert_all_are_installed(sh)
     sh("ssh root@node1 '! systemctl is-enabled hexrd@keysync && systemctl enable hexrd@keysync'")
     stopped = re.findall(r"on (\S+): note: .*`(systemctl start (.*))`", report)
