@@ -152,7 +152,7 @@ func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 
 // bundle reads the 256 rows of an index. The checkpoint proves them.
 func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
-	leaves, err := a.tiles.provenLeaves(index, a.Checkpoint)
+	leaves, err := a.tiles.within(ctx).provenLeaves(index, a.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -168,20 +168,25 @@ func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
 
 // VerifyEntries checks the bundles that only other tools and `--from` read.
 func (a *Archive) VerifyEntries(ctx context.Context) error {
-	for index := uint64(0); index*audit.TileWidth < a.Size; index++ {
-		leaves, err := a.tiles.provenLeaves(index, a.Checkpoint)
+	for _, err := range a.readAhead(ctx, 0, a.entries) {
 		if err != nil {
-			return err
-		}
-		b, err := a.tiles.readBundle(ctx, entryBundles, index)
-		if err != nil {
-			return err
-		}
-		if _, err := b.verify(leaves); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// entries reads the 256 entries of an index. The checkpoint proves them.
+func (a *Archive) entries(ctx context.Context, index uint64) ([][]byte, error) {
+	leaves, err := a.tiles.within(ctx).provenLeaves(index, a.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	b, err := a.tiles.readBundle(ctx, entryBundles, index)
+	if err != nil {
+		return nil, err
+	}
+	return b.verify(leaves)
 }
 
 // Prove returns a row with its proof: from what witnesses signed, if that has the row.
@@ -206,10 +211,14 @@ func (a *Archive) Prove(ctx context.Context, index uint64) (audit.Proof, error) 
 func (a *Archive) Rows(ctx context.Context, q audit.Query) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		first, err := a.firstBundle(ctx, q.Since)
-		for index := first; err == nil && index*audit.TileWidth < a.Size; index++ {
-			var rows [][]byte
-			if rows, err = a.bundle(ctx, index); err != nil {
-				break
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		for rows, err := range a.readAhead(ctx, first, a.bundle) {
+			if err != nil {
+				yield(nil, err)
+				return
 			}
 			for _, encoded := range rows {
 				row, err := audit.DecodeRow(encoded)
@@ -223,9 +232,6 @@ func (a *Archive) Rows(ctx context.Context, q audit.Query) iter.Seq2[[]byte, err
 					return
 				}
 			}
-		}
-		if err != nil {
-			yield(nil, err)
 		}
 	}
 }
