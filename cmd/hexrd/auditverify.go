@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/audit"
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
@@ -18,7 +18,7 @@ import (
 )
 
 func newAuditVerifyCommand() *cobra.Command {
-	var seen, witnessedAfter string
+	var seen, since, witnessedAfter string
 	var missing bool
 	var archived archiveFlags
 	cmd := &cobra.Command{
@@ -32,7 +32,11 @@ it was changed or lost. A majority of the members at that time must have signed 
 
 --archive verifies all rows of an archive without contacting a node. It checks the log's
 signature, but not the members' signatures. With --witnesses, it fails unless the witnesses
-have signed a row from the last two hours (see --witnessed-after).`,
+have signed a row from the last two hours (see --witnessed-after).
+
+With --archive, --since verifies only the rows from that time on, and says which rows it did
+not read. It fails if the archive has no such row. --checkpoint and --witnesses still work,
+because the archive's tree proves them without the older rows.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
@@ -43,8 +47,15 @@ have signed a row from the last two hours (see --witnessed-after).`,
 			if after == nil || cmd.Flags().Changed("witnessed-after") && archived.witnesses.file == "" {
 				return exit.Usagef("--witnessed-after takes a time and requires --witnesses")
 			}
+			if since != "" && archived.place == "" {
+				return exit.Usagef("--since requires --archive; leave it out to verify all rows that the nodes have")
+			}
+			from, err := parseRowTime(since)
+			if err != nil {
+				return exit.WrongUsage(err)
+			}
 			line := progressLine(cmd)
-			v := &auditreview.Verification{AllowMissing: missing, Progress: verifiedRows(line)}
+			v := &auditreview.Verification{AllowMissing: missing, Progress: verifiedRows(line), Since: from}
 			if seen != "" {
 				if err := v.Load(seen); err != nil {
 					return err
@@ -54,14 +65,14 @@ have signed a row from the last two hours (see --witnessed-after).`,
 				return archived.read(cmd, func(ctx context.Context, whole, trusted *archive.Archive) error {
 					err := v.VerifyArchive(ctx, whole, archived.key)
 					if err == nil {
-						err = whole.VerifyEntries(ctx)
+						err = whole.VerifyEntries(ctx, v.First)
 					}
 					line.Clear()
 					if err != nil {
 						return err
 					}
 					if trusted == whole {
-						return showVerifiedArchive(o, whole, v.Before, time.Time{})
+						return showVerifiedArchive(o, whole, v, time.Time{})
 					}
 					until, err := auditreview.WitnessedUntil(ctx, trusted, archived.witnesses.Witnesses)
 					if err != nil {
@@ -71,7 +82,7 @@ have signed a row from the last two hours (see --witnessed-after).`,
 						return fmt.Errorf("witnesses have signed the archive only up to %s: check why they or the "+
 							"archiver stopped. To verify an old archive, set --witnessed-after", local(until))
 					}
-					return showVerifiedArchive(o, whole, v.Before, until)
+					return showVerifiedArchive(o, whole, v, until)
 				})
 			}
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
@@ -83,10 +94,21 @@ have signed a row from the last two hours (see --witnessed-after).`,
 		},
 	}
 	archived.add(cmd)
+	cmd.Flags().StringVar(&since, "since", "", "with --archive: "+sinceUsage)
 	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: require a signed row newer than this time: "+timeUsage)
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "file with a signed checkpoint that you saved earlier")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "do not fail if a node reports no root")
 	return cmd
+}
+
+// parseRowTime returns the time that a query with this --since would start at, in Unix nanoseconds. It returns 0 for an empty text.
+func parseRowTime(since string) (int64, error) {
+	at, err := parseTime(since)
+	if err != nil {
+		return 0, err
+	}
+	q, err := (&hexrv1.QueryRequest{Since: at}).Query()
+	return q.Since, err
 }
 
 // verifiedRows shows the progress of an audit log's verification.
@@ -119,9 +141,9 @@ func showVerified(o output, v *auditreview.Verification) error {
 }
 
 // showVerifiedArchive takes the time up to which witnesses vouch for it; zero: none were named.
-func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedUntil time.Time) error {
+func showVerifiedArchive(o output, a *archive.Archive, v *auditreview.Verification, witnessedUntil time.Time) error {
 	if o.json {
-		result := map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin()}
+		result := map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin(), "first": v.First}
 		if !witnessedUntil.IsZero() {
 			result["witnessed"], result["witnessed_until"] = a.Witnessed.Size, witnessedUntil.UTC()
 		}
@@ -133,10 +155,15 @@ func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint,
 			return err
 		}
 	}
-	if before != nil {
-		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows matches the log\n", before.Size); err != nil {
+	if v.Before != nil {
+		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows matches the log\n", v.Before.Size); err != nil {
 			return err
 		}
+	}
+	if v.First > 0 {
+		_, err := fmt.Fprintf(o.w, "did not read the rows before %d; to verify them too, leave out --since\n"+
+			"verified the last %d of the %d rows that %s has signed; root %x\n", v.First, a.Size-v.First, a.Size, a.Origin(), a.Root)
+		return err
 	}
 	_, err := fmt.Fprintf(o.w, "verified all %d rows that %s has signed; root %x\n", a.Size, a.Origin(), a.Root)
 	return err

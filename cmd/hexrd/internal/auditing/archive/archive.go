@@ -166,9 +166,9 @@ func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
 	return b.verify(leaves)
 }
 
-// VerifyEntries checks the bundles that only other tools and `--from` read.
-func (a *Archive) VerifyEntries(ctx context.Context) error {
-	for _, err := range a.readAhead(ctx, 0, a.entries) {
+// VerifyEntries checks the bundles that only other tools and `--from` read, from the one that has the row first.
+func (a *Archive) VerifyEntries(ctx context.Context, first uint64) error {
+	for _, err := range a.readAhead(ctx, first/audit.TileWidth, a.entries) {
 		if err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ func TestDamagedFilesAreNamed(t *testing.T) {
 			return err
 		}
 		_, err = s.verify(a)
-		return errors.Join(err, a.VerifyEntries(t.Context()))
+		return errors.Join(err, a.VerifyEntries(t.Context(), 0))
 	}
 	for how, damage := range map[string]func(string) error{
 		"missing": os.Remove,

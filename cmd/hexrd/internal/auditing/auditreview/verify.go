@@ -20,10 +20,11 @@ import (
 type Verification struct {
 	AllowMissing bool                     // a node that gives no root is no failure
 	Progress     func(done, total uint64) // is told how many rows are verified; may be nil
+	Since        int64                    // VerifyArchive starts at this time, in Unix nanoseconds; 0: at the first row
 
 	Before  *audit.Checkpoint // what Load read, or nil
 	Now     audit.Checkpoint  // how many rows there are, and their root
-	First   uint64            // the first row that the nodes have
+	First   uint64            // the first row that is verified: the oldest that the nodes have, or that Since selects
 	Agree   []string          // nodes that hold the same root
 	Absent  []string          // nodes that gave none
 	Signers []string          // of Before
@@ -73,34 +74,6 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 // afterRecovery is the advice for a genuine checkpoint that doesn't verify.
 const afterRecovery = "If a restore or recovery has dropped the checkpoint's last rows, " +
 	"verify it against the earlier archive with --archive PLACE"
-
-// VerifyArchive takes the rows of an archive, and asks no node. key is the log's.
-func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string) error {
-	v.verifier, v.Now = audit.NewVerifier(audit.NewTree()), a.Checkpoint
-	v.verifier.Expect("the archive's checkpoint", a.Size, a.Root)
-	if v.Before != nil {
-		if _, err := audit.OpenCheckpoint(v.note, key); err != nil {
-			return err
-		}
-		if v.Before.Size > a.Size {
-			return fmt.Errorf("the archive has %d rows, but the checkpoint has %d: the archive is behind or was "+
-				"truncated, so verify again after the next `hexrd audit archive`. %s", a.Size, v.Before.Size, afterRecovery)
-		}
-		v.verifier.Expect("the saved checkpoint", v.Before.Size, v.Before.Root)
-	}
-	for row, err := range a.Rows(ctx, audit.Query{}) {
-		if err == nil {
-			err = v.add(row)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if _, err := v.verifier.Finish(); err != nil {
-		return err
-	}
-	return nil
-}
 
 func (v *Verification) add(row []byte) error {
 	if v.Progress != nil && v.verifier.Rows%audit.TileWidth == 0 {
