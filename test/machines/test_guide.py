@@ -230,7 +230,8 @@ def test_another_key_needs_replace_and_can_be_undone(sh):
     sh("ssh root@node2 'hexrd install /etc/hexrd.replaced/* --replace'")
     assert sh(files) == before
     sh.wait_for("hexrd status | grep '1 more of 4'")
-    assert "is older" in sh("ssh root@node1 'hexrd install /etc/hexrd.replaced/hexrd-backup-*'", code=2)
+    replaced = sh("ssh root@node1 'ls -d /etc/hexrd.replaced/hexrd-backup-*'").split()[0]
+    assert "is older" in sh(f"ssh root@node1 hexrd install {replaced}", code=2)
 
 
 def test_node1_dies_and_is_replaced(sh):

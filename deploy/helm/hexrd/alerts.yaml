@@ -194,7 +194,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The volume of a backup service has room for fewer backups than its --keep.
-          description: "`hexrd status` names the service. It deletes its backups early, and fails once three no longer fit. Grow or free the volume, or lower --keep."
+          description: "`hexrd status` names the service. Once the volume is full, it deletes its backups early, and it fails when three no longer fit. Grow or free the volume, or lower --keep."
 
       - alert: HexrdArchiveOld
         expr: time() - max by (job) (hexrd_last_archive_seconds > 0 or (hexrd_last_archive_seconds and hexrd_audit_keep_seconds > 0)) > 2 * 3600

@@ -65,18 +65,20 @@ func (s *Schedule) makeRoom(ctx context.Context, f *bucket.Folder, o owner, full
 		return false
 	}
 	room := full.written
-	if free, known := f.Free(); known { // NFS accepts all writes, and fails only at the sync
-		room = min(room, free)
+	if free, known := f.Free(); known && room == full.size { // NFS accepts all writes, and fails only at the sync
+		room = free
 	}
 	surplus, early := h.expendable(s.Keep, full.size-room)
-	if room < s.madeRoomFor { // other files took the room that the last deletion made, and would take this too
+	roomWasTaken := room < s.madeRoomFor && time.Since(s.madeRoomAt) < s.Every
+	if roomWasTaken && len(early) > 0 { // otherwise each retry would give those files another backup
+		s.Log.Warn("other files took the room that was made for this backup, so no more backups are deleted until the next one is due")
 		early = nil
 	}
 	if len(surplus)+len(early) == 0 {
 		return false
 	}
 	if len(early) > 0 {
-		s.madeRoomFor = full.size
+		s.madeRoomFor, s.madeRoomAt = full.size, time.Now()
 		s.Log.Warn("the volume is full, so the oldest backups are deleted early; grow or free it, or lower --keep", "names", early, "keep", s.Keep)
 	}
 	if err := f.Delete(ctx, slices.Concat(surplus, early)...); err != nil {

@@ -59,14 +59,17 @@ func TestOtherFilesTakeTheRoom(t *testing.T) {
 	s := Schedule{Every: time.Hour, Keep: 48, Log: slog.New(slog.DiscardHandler)}
 	for _, step := range []struct {
 		story string
+		later time.Duration
 		full  fullError
 		gone  int
 	}{
-		{"the volume is full", fullError{size: 100}, 1},
-		{"other files took the room", fullError{size: 101}, 1},
-		{"the room is there, but the store has grown", fullError{size: 150, written: 100}, 2},
-		{"a backup from the future is not one of the newest two", fullError{size: 350, written: 200}, 2},
+		{"the volume is full", 0, fullError{size: 100}, 1},
+		{"other files took the room", time.Minute, fullError{size: 100}, 1},
+		{"the next backup is due", time.Hour, fullError{size: 100}, 2},
+		{"the room is there, but the store has grown", 0, fullError{size: 150, written: 100}, 3},
+		{"a backup from the future is not one of the newest two", 0, fullError{size: 250, written: 200}, 3},
 	} {
+		s.madeRoomAt = s.madeRoomAt.Add(-step.later)
 		s.makeRoom(ctx, f, own, &step.full)
 		if left, err := f.List(ctx, ""); err != nil || !slices.Equal(left, names[step.gone:]) {
 			t.Fatalf("%s: %q are left: %v", step.story, left, err)

@@ -33,8 +33,9 @@ type Schedule struct {
 	latest time.Time // of the backup that it last made or found; zero if it does not know
 
 	// For room.go:
-	madeRoomFor  int64 // the size of the backup for which it deleted others early; zero once a backup is stored
-	shortOfSpace bool  // the volume holds fewer than Keep backups
+	madeRoomFor  int64     // the size of the backup for which it deleted others early; zero once a backup is stored
+	madeRoomAt   time.Time // when it did that
+	shortOfSpace bool      // the volume holds fewer than Keep backups
 }
 
 // Run goes on until ctx ends. It tries again after every failure, and after a restart it goes on with the backups

@@ -23,8 +23,7 @@ func backupProblems(s *hexrv1.StatusResponse, reports []*hexrv1.BackupReport) (f
 			found = append(found, "the backups of "+r.GetSpiffeId()+" are failing: the log of its `hexrd backup run` says why")
 		}
 		if r.GetShortOfSpace() {
-			found = append(found, "the volume of "+r.GetSpiffeId()+" has room for fewer backups than its --keep, so it deletes them early: "+
-				"grow or free the volume, or lower --keep")
+			found = append(found, "the volume of "+r.GetSpiffeId()+" has room for fewer backups than its --keep: grow or free the volume, or lower --keep")
 		}
 	}
 	last, limit := s.GetLastBackup().AsTime(), maxBackupAge
