@@ -73,7 +73,7 @@ linters:
         succession:
           files: ["**/node/internal/succession/*.go", "**/node/internal/disktime/*.go", "!$test"]
           list-mode: strict
-          allow: [cmp, slices, time, github.com/hexrdev/hexrd/node/internal/disktime]
+          allow: [cmp, slices, time, github.com/hexrdev/hexrd/internal/clockskew, github.com/hexrdev/hexrd/node/internal/disktime]
         cluster:
           files: ["**/cluster/*.go"]
           list-mode: lax
@@ -104,7 +104,7 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/client, desc: "a node is not a client"}
             - {pkg: github.com/hexrdev/hexrd/broker, desc: "a node is not a client"}
         helpers:
-          files: ["**/internal/broadcast/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
+          files: ["**/internal/broadcast/*.go", "**/internal/clockskew/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/internal/fault, github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
           deny:

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/clockskew"
 )
 
 // MaxClockOffset is how far a node's clock may be from the others'.
-const MaxClockOffset = 5 * time.Second
+const MaxClockOffset = clockskew.Limit
 
 const readingExpires = time.Minute
 
@@ -69,22 +70,23 @@ func (c *clock) read(others []*fsmpb.Server) (now time.Time, offsets []time.Dura
 
 // check returns the time to stamp. It returns the very reading that it compared, since the clock may jump before another one. It fails
 // with errClockUnknown if it knows the clocks of less than a majority of the voters, and with errClockWrong if the median is too far
-// away. With an even number of clocks the lower median counts: time may stand still, but a jump ahead would end every SVID for good.
+// away.
 func (c *clock) check(others []*fsmpb.Server, majority int) (time.Time, error) {
 	now, offsets := c.read(others)
 	if len(offsets) < majority {
 		return time.Time{}, errClockUnknown
 	}
-	if median := offsets[(len(offsets)-1)/2]; max(median, -median) > MaxClockOffset {
+	if clockskew.IsWrong(0, offsets) {
 		return time.Time{}, errClockWrong
 	}
 	return now, nil
 }
 
-// agree reports whether the clocks of a majority are known, and all known ones are close to each other.
-func (c *clock) agree(others []*fsmpb.Server, majority int) bool {
+// isConfirmed reports whether the clocks of a majority are close to this node's. No other voter's clock can then make it fail the check.
+func (c *clock) isConfirmed(others []*fsmpb.Server, majority int) bool {
 	_, offsets := c.read(others)
-	return len(offsets) >= majority && offsets[len(offsets)-1]-offsets[0] <= MaxClockOffset
+	near := slices.DeleteFunc(offsets, func(offset time.Duration) bool { return offset.Abs() > MaxClockOffset })
+	return len(near) >= majority
 }
 
 // forgetFaster drops the readings that are ahead of this node's clock. That can only lower the median, so it never lets a clock
@@ -98,31 +100,38 @@ func (c *clock) forgetFaster() {
 	})
 }
 
-// leaderClock gives a leader the time to stamp.
+// leaderClock gives a leader the time to stamp. It serves one caller at a time.
 type leaderClock struct {
 	*clock
 	members *members
 	peers   peers
+	askedIn uint64 // the last term in which it asked the other voters
 }
 
 // time returns the time to stamp, or an error as check does. It asks the other voters before it gives up: too few of their
 // clocks may be known, and the known one may be the wrong one. Only voters count: a node that joins with a wrong clock must
 // not stop the others.
 //
+// Unless a majority confirms its clock, it also asks once in each term. A new leader of five voters may have heard from only two
+// others, and two wrong clocks out of three would be the median.
+//
 // handedBack says that this node gave up leadership because of its clock, and leads again. Faster clocks then count only if their
 // nodes still respond. The other voter may not remember them, and the two would hand leadership back and forth.
-func (c leaderClock) time(ctx context.Context, handedBack bool) (time.Time, error) {
+func (c *leaderClock) time(ctx context.Context, handedBack bool) (time.Time, error) {
 	others, majority := c.members.otherVoters()
 	now, err := c.check(others, majority)
-	if err == nil {
+	term := c.members.raft.Load().CurrentTerm()
+	knowsEnough := c.askedIn == term || c.isConfirmed(others, majority)
+	if err == nil && knowsEnough {
 		return now, nil
 	}
+	c.askedIn = term
 	if handedBack {
 		c.forgetFaster()
 	}
 	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
 		c.record(s.GetId(), status.Time)
-		return c.agree(others, majority)
+		return c.isConfirmed(others, majority)
 	})
 	return c.check(others, majority)
 }

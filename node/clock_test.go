@@ -91,6 +91,37 @@ func TestLeaderWithAWrongClock(t *testing.T) {
 	}
 }
 
+// TestSuccessorHasARightClock: the clocks of the leader and of n2 jump together, and only n2 has room.
+func TestSuccessorHasARightClock(t *testing.T) {
+	t.Parallel()
+	g := newSickGroup(t, 5)
+	for _, id := range []string{"n3", "n4", "n5"} {
+		g.disks[id].shortage.Store(1)
+	}
+	for _, off := range []time.Duration{time.Minute, -time.Minute} {
+		g.shift(off, "n1", "n2")
+		if to, err := g.node("n1").successor(t.Context(), ""); err != nil || to.GetId() == "n2" {
+			t.Errorf("with two clocks off by %s, the successor is %q: %v", off, to.GetId(), err)
+		}
+	}
+}
+
+// TestTwoWrongClocksStampNothing: a new leader of five voters has heard only from n2 and n3. Its own clock and n2's are ten years ahead,
+// and so is the median of those three.
+func TestTwoWrongClocksStampNothing(t *testing.T) {
+	t.Parallel()
+	g := newSickGroup(t, 5)
+	g.shift(tenYears, "n1", "n2")
+	n1 := g.node("n1")
+	clock := leaderClock{clock: newClock(n1.cfg.Now), members: n1.members, peers: n1.peers}
+	for _, id := range []string{"n2", "n3"} {
+		clock.record(id, g.node(id).cfg.Now().UnixNano())
+	}
+	if now, err := clock.time(t.Context(), false); !errors.Is(err, errClockWrong) {
+		t.Errorf("the leader would stamp %s: %v", now, err)
+	}
+}
+
 // TestClockSteps: the leader's clock is right when it is compared with the others', and
 // ten years ahead at the next reading. That one must not be stamped.
 func TestClockSteps(t *testing.T) {

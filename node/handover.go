@@ -38,7 +38,7 @@ type handover struct {
 	own     func() succession.Voter
 }
 
-// Transfer hands leadership to a voter, or with an empty ID to the best one: it keeps up, has room
+// Transfer hands leadership to a voter, or with an empty ID to the best one: its clock is right, it keeps up, has room
 // and has the quickest disk. Raft's own transfer refuses all entries until its target has them all, and where
 // that one is down it may do so for good. Here the target is asked first. Then entries wait,
 // for a bounded time, while it gets the last ones and stands for election (Raft, section

@@ -162,7 +162,7 @@ func (n *Node) connectParts() {
 	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog)}
 	n.leader = &leaderBatcher{
 		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog),
-		clock:   leaderClock{newClock(n.cfg.Now), n.members, peers},
+		clock:   leaderClock{clock: newClock(n.cfg.Now), members: n.members, peers: peers},
 		appends: appends, handover: n.handover, pending: &n.machine.pending,
 	}
 	n.proposer = &proposer{

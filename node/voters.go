@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"github.com/hexrdev/hexrd/node/internal/disktime"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
@@ -11,7 +13,7 @@ func (n *Node) asVoter() succession.Voter {
 	shortage, _ := n.cfg.Shortage()
 	return succession.Voter{
 		ID: n.cfg.ID, Leads: n.Leads(), Term: r.CurrentTerm(), LastIndex: r.LastIndex(), Applied: n.store.State().Index,
-		Shortage: shortage, Disk: disktime.Times(n.raftLog.WriteTimes()), ReportsDelay: true,
+		Shortage: shortage, Disk: disktime.Times(n.raftLog.WriteTimes()), ReportsDelay: true, Clock: n.cfg.Now(),
 	}
 }
 
@@ -20,7 +22,7 @@ func asAnswers(voters []PeerStatus, leader succession.Voter) (answers []successi
 	for _, s := range voters {
 		answers = append(answers, succession.Answer{Leader: leader, Voter: succession.Voter{
 			ID: s.ID, Leads: s.Leads, Term: s.Term, LastIndex: s.LastIndex, Applied: s.Applied, CatchingUp: s.CatchingUp, CutOff: s.CutOff,
-			Shortage: s.Shortage, Disk: disktime.Times(s.Writes), ReportsDelay: s.ReportsDelay,
+			Shortage: s.Shortage, Disk: disktime.Times(s.Writes), ReportsDelay: s.ReportsDelay, Clock: time.Unix(0, s.Time),
 		}})
 	}
 	return answers

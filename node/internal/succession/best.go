@@ -8,9 +8,18 @@ import (
 	"github.com/hexrdev/hexrd/node/internal/disktime"
 )
 
-// Best returns the voter that should lead next, or the zero Voter if there are no answers. Among those that keep up, it prefers those
-// with room, and then the quicker disk. If none keeps up, it takes the longest log.
+// Best returns the voter that should lead next, or the zero Voter if there are no answers. It is for a leader that must go, so it takes
+// a voter with a wrong clock if there is no other.
 func Best(answers []Answer) Voter {
+	if onTime := where(answers, hasRightClock(answers)); len(onTime) > 0 {
+		return bestOf(onTime)
+	}
+	return bestOf(answers)
+}
+
+// bestOf ignores clocks. Among the voters that keep up, it prefers those with room, and then the quicker disk. If none keeps up, it
+// takes the longest log.
+func bestOf(answers []Answer) Voter {
 	if len(answers) == 0 {
 		return Voter{}
 	}

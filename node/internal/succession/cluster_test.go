@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/clockskew"
 	"github.com/hexrdev/hexrd/node/internal/disktime"
 )
 
@@ -46,6 +47,7 @@ type node struct {
 // faults is empty for a healthy node.
 type faults struct {
 	nextWrite                                          func() time.Duration // nil: 1 ms
+	clockOff                                           time.Duration
 	shortage                                           int
 	paused, storeHangs, portClosed, cutOff, catchingUp bool
 	newerTerm                                          bool
@@ -140,10 +142,26 @@ func (c *cluster) tick(n *node) {
 	if c.now%surveyEvery == 0 {
 		n.survey = c.ask(f.Self)
 	}
+	if f.Self.Leads && d.Successor == "" && c.findsItsClockWrong(n) { // as in node/leaderbatch.go
+		d = Decision{wrongClock, Best(c.ask(n.before)).ID}
+	}
 	n.before = f.Self
 	if d.Successor != "" {
 		c.handOver(f, d)
 	}
+}
+
+// wrongClock is no Symptom of Decide, because a leader checks its clock before each entry.
+const wrongClock Symptom = "its clock is wrong"
+
+func (c *cluster) findsItsClockWrong(leader *node) bool {
+	var clocks []time.Duration
+	for _, n := range c.nodes {
+		if !n.paused {
+			clocks = append(clocks, n.clockOff)
+		}
+	}
+	return clockskew.IsWrong(leader.clockOff, clocks)
 }
 
 func (c *cluster) handOver(f Facts, d Decision) {
@@ -183,6 +201,7 @@ func (c *cluster) status(n *node) Voter {
 	v := Voter{
 		ID: n.id, Leads: n == c.leader, Term: c.term, LastIndex: n.stored, Applied: n.applied,
 		CatchingUp: n.catchingUp, CutOff: n.cutOff, Shortage: n.shortage, Disk: n.disk.Times(c.clock()), ReportsDelay: n.release == "",
+		Clock: c.clock().Add(n.clockOff),
 	}
 	if v.Leads { // it sends an entry while it writes it
 		v.LastIndex = c.entry

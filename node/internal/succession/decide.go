@@ -82,7 +82,12 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 	if len(electors) < f.majority() {
 		return ""
 	}
-	best := Best(electors)
+	candidates := where(electors, hasRightClock(f.Answers))
+	isStuck := why == StuckEntry || why == StuckWrite
+	if ahead := where(candidates, hasAppliedMore); isStuck && len(ahead) > 0 { // another store may hang at the same entry
+		candidates = ahead
+	}
+	best := bestOf(candidates)
 	if why == SlowerDisk && best.Disk.Slow > 0 { // the disks stall in turn, and leadership would circle
 		return ""
 	}
@@ -95,5 +100,6 @@ func roomierVoter(f Facts) string {
 	if !f.AskedAll {
 		return ""
 	}
-	return Best(where(f.Answers, func(a Answer) bool { return a.Shortage < f.Self.Shortage && !a.CatchingUp })).ID
+	roomier := where(f.Answers, func(a Answer) bool { return a.Shortage < f.Self.Shortage && !a.CatchingUp })
+	return bestOf(where(roomier, hasRightClock(f.Answers))).ID
 }

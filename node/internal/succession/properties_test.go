@@ -61,6 +61,39 @@ func TestLoneSickLeaderGoesWithinItsBound(t *testing.T) {
 	})
 }
 
+// TestLeadershipRestsOnAHealthyNode gives faults to the largest minority, which includes the leader. Half of them are wrong clocks. The
+// sick nodes otherwise have the quickest disks, so the ranking is tempted to choose them.
+func TestLeadershipRestsOnAHealthyNode(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster, chance *rand.Rand) {
+		for c.now < 3*simulated {
+			followers := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == c.leader })
+			chance.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
+			sick := append([]*node{c.leader}, followers...)[:len(c.nodes)/2]
+			for _, n := range c.nodes {
+				n.faults = faults{nextWrite: always(between(chance, 2*ms, 40*ms))}
+			}
+			for _, n := range sick {
+				n.faults = sicknessOrWrongClock(chance)
+			}
+			c.onHandOver = func(Facts, Decision) {}
+			if c.run(90 * time.Second); slices.Contains(sick, c.leader) { // a disk counts as slow for a minute after the last round
+				t.Fatalf("at %s, %s leads with %+v", c.now, c.leader.id, c.leader.faults)
+			}
+			c.onHandOver = func(f Facts, d Decision) { t.Fatalf("at %s, %s still decided %+v", c.now, f.Self.ID, d) }
+			c.run(30 * time.Second)
+		}
+	})
+}
+
+func sicknessOrWrongClock(chance *rand.Rand) faults {
+	if chance.IntN(2) == 0 {
+		f, _ := sickness(chance)
+		return f
+	}
+	offsets := []time.Duration{-time.Hour, -time.Minute, -6 * time.Second, 6 * time.Second, time.Minute, time.Hour}
+	return faults{clockOff: offsets[chance.IntN(len(offsets))]}
+}
+
 // isWorse does not use the ranking: it reports whether a is worse than b in some respect, and better in none.
 func isWorse(a, b Answer) bool {
 	isBehind := func(v Answer) bool { return v.LastIndex < v.Leader.LastIndex || v.Applied < v.Leader.Applied }
@@ -76,7 +109,9 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 			seen[d.Why] = true
 			chosen := f.Answers[slices.IndexFunc(f.Answers, func(a Answer) bool { return a.ID == d.Successor })]
 			for _, other := range f.Answers {
-				if isWorse(chosen, other) {
+				isStuck := d.Why == StuckEntry || d.Why == StuckWrite
+				mayHangToo := isStuck && other.Applied <= other.Leader.Applied && chosen.Applied > other.Applied
+				if isWorse(chosen, other) && !mayHangToo {
 					t.Fatalf("at %s, the leader chose %+v over %+v", c.now, chosen.Voter, other.Voter)
 				}
 			}

@@ -52,7 +52,7 @@ type scenario struct {
 
 var reasons = map[Symptom]string{
 	StuckWrite: "a stuck write", StuckEntry: "a stuck entry", Unreached: "its port", SlowerDisk: "its slower disk", LowSpace: "its space",
-	None: "its stop",
+	None: "its stop", wrongClock: "its clock",
 }
 
 func newScenario(t *testing.T) *scenario {
@@ -129,6 +129,8 @@ func (s *scenario) phrases(n *node) map[string]func([]string) {
 		`'s store hangs`:            set(&n.storeHangs),
 		`'s port is closed`:         set(&n.portClosed),
 		`'s writes take (.+)`:       func(m []string) { n.nextWrite = always(s.duration(m[0])) },
+		`'s clock is (.+) ahead`:    func(m []string) { n.clockOff = s.duration(m[0]) },
+		`'s clock is (.+) behind`:   func(m []string) { n.clockOff = -s.duration(m[0]) },
 		`'s next write takes (.+)`: func(m []string) {
 			usual := n.nextWrite
 			n.nextWrite = func() time.Duration { n.nextWrite = usual; return s.duration(m[0]) }

@@ -2,7 +2,9 @@ package succession
 
 import (
 	"slices"
+	"time"
 
+	"github.com/hexrdev/hexrd/internal/clockskew"
 	"github.com/hexrdev/hexrd/node/internal/disktime"
 )
 
@@ -16,6 +18,8 @@ type Voter struct {
 	CatchingUp bool   // its store is seconds behind
 	CutOff     bool   // it reaches no other voter
 	Shortage   int    // 0 while its disk has room for puts, and higher the fuller that disk is
+
+	Clock time.Time // what its clock showed
 
 	Disk         disktime.Times // zero for nodes up to 0.7.0
 	ReportsDelay bool           // false for nodes up to 0.8.0
@@ -34,11 +38,24 @@ func keepsUp(a Answer) bool {
 	return follows && !a.CutOff && a.LastIndex >= a.Leader.LastIndex && a.Applied >= a.Leader.Applied
 }
 
+func hasAppliedMore(a Answer) bool { return a.Applied > a.Leader.Applied }
+
 // isMuchQuicker reports whether the leader's disk has a long delay, and the voter's has under a tenth of that. Beside a leader with
 // 4 s, a voter needs less than 400 ms. Equal disks that stall at random rarely differ that much.
 func isMuchQuicker(a Answer) bool {
 	delay := a.Leader.Disk.Delay
 	return delay >= disktime.LongDelay && a.ReportsDelay && a.Disk.Delay < delay/10
+}
+
+// hasRightClock returns a test that compares a voter's clock with those of the leader and of all voters that answered. A voter that
+// fails it would serve no call as leader, and would hand over at once.
+func hasRightClock(all []Answer) func(Answer) bool {
+	offset := func(a Answer) time.Duration { return a.Clock.Sub(a.Leader.Clock) }
+	offsets := []time.Duration{0} // the leader's own
+	for _, a := range all {
+		offsets = append(offsets, offset(a))
+	}
+	return func(a Answer) bool { return !clockskew.IsWrong(offset(a), offsets) }
 }
 
 func where(answers []Answer, keep func(Answer) bool) []Answer {
