@@ -9,6 +9,7 @@ linters:
     - copyloopvar
     - depguard
     - errorlint
+    - forbidigo
     - gosec
     - misspell
     - noctx
@@ -17,6 +18,11 @@ linters:
     - unconvert
     - unparam
   settings:
+    forbidigo:
+      analyze-types: true
+      forbid:
+        - pattern: ^raftfix\.Instance\.(Apply|ApplyLog|Barrier|AddVoter|AddNonvoter|RemoveServer|DemoteVoter)$
+          msg: append through node/appender.go, so that a hand-over can pause it
     gosec:
       excludes: [G104, G115, G122, G204, G302, G304, G402, G404, G407, G702, G703, G705, G706]
     revive:
@@ -134,7 +140,8 @@ linters:
   exclusions:
     generated: lax
     rules:
-      - {path: _test\.go, linters: [gosec, noctx]}
+      - {path: _test\.go, linters: [forbidigo, gosec, noctx]}
+      - {path: node/appender\.go, linters: [forbidigo]}
       - {path: internal/dev/process\.go, linters: [noctx], text: CommandContext} # it ends its children itself
     presets: [std-error-handling]
 formatters:

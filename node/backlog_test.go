@@ -85,8 +85,9 @@ func runQueueScript(t *testing.T, q *fairQueue, script string) string {
 // holdUntilOverdue keeps a leader from taking its next batch until the agent has an overdue call.
 func (g *group) holdUntilOverdue(n *Node, begin func()) {
 	g.t.Helper()
-	n.leader.appends.lock(g.t.Context())
-	defer n.leader.appends.unlock()
+	resume, err := n.appends.pause(g.t.Context(), patience)
+	g.must(err)
+	defer resume()
 	begin()
 	q := n.leader.queue
 	g.until("an overdue call", func() bool {

@@ -17,7 +17,6 @@ type giveWay struct {
 	cfg      Config
 	members  *members
 	peers    peers
-	appends  *appendLock
 	reached  *atomic.Bool // see leaderBatcher
 	own      func() succession.Voter
 	surveyed func() []succession.Answer
@@ -26,7 +25,7 @@ type giveWay struct {
 
 func (n *Node) newGiveWay() giveWay {
 	return giveWay{
-		cfg: n.cfg, members: n.members, peers: n.peers, appends: n.appends, reached: &n.leader.reached,
+		cfg: n.cfg, members: n.members, peers: n.peers, reached: &n.leader.reached,
 		own: n.asVoter, surveyed: n.survey.latestAnswers, transfer: n.Transfer,
 	}
 }
@@ -63,7 +62,7 @@ func (g giveWay) run(ctx context.Context) {
 func (g giveWay) facts(others []*fsmpb.Server, asked *inquiry) succession.Facts {
 	f := succession.Facts{
 		Self: g.own(), Voters: len(others) + 1, Survey: g.surveyed(),
-		Entry: g.appends.holder(), StuckAfter: 3 * g.cfg.Timers.Heartbeat,
+		Entry: g.members.appends.currentTurn(), StuckAfter: 3 * g.cfg.Timers.Heartbeat,
 		Reached: g.reached.Swap(false), UnreachedAfter: 2*reportInterval + g.cfg.Timers.Heartbeat, // one report may get lost
 	}
 	_, f.MajorityShortage = g.cfg.Shortage()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,13 +18,16 @@ import (
 const (
 	// catchUpTimeout is how long a successor may take to get what the log held when it was asked.
 	catchUpTimeout = 2 * time.Second
-	// handOverTimeout is how long callers may wait for the next leader at most. This one goes on leading
-	// where there is none by then.
-	handOverTimeout = 2 * time.Second
-	handOverPause   = 10 * time.Millisecond
+	// stepTimeout bounds each of the three steps that hold up callers: the entry in progress finishes, the successor gets the last
+	// entries, and its election deposes this node. So a transfer that fails holds them up for at most 3 s.
+	stepTimeout   = time.Second
+	handOverPause = 10 * time.Millisecond
 )
 
-var errNotHandedOver = refusal.New(codes.FailedPrecondition, "NOT_HANDED_OVER", "leadership transfer failed")
+var (
+	errNotHandedOver    = refusal.New(codes.FailedPrecondition, "NOT_HANDED_OVER", "leadership transfer failed")
+	errTransferTimedOut = notHandedOver("timed out; try again")
+)
 
 // notHandedOver: leadership stays where it is. why also says what to do.
 func notHandedOver(why string) error {
@@ -34,37 +38,63 @@ func notHandedOver(why string) error {
 type handover struct {
 	members *members
 	peers   peers
-	appends *appendLock
 	own     func() succession.Voter
 }
 
-// Transfer hands leadership to a voter, or with an empty ID to the best one: its clock is right, it keeps up, has room
-// and has the quickest disk. Raft's own transfer refuses all entries until its target has them all, and where
-// that one is down it may do so for good. Here the target is asked first. Then entries wait,
-// for a bounded time, while it gets the last ones and stands for election (Raft, section
-// 3.10). If it does not lead by then, this node goes on leading. A transfer needs neither this node's disk
-// nor incoming connections.
+// leadership is one term in which this node leads.
+type leadership struct {
+	raft *raftfix.Instance
+	term uint64
+}
+
+func (l leadership) isOver() bool {
+	return l.raft.State() != raft.Leader || l.raft.CurrentTerm() != l.term
+}
+
+// Transfer hands leadership to a voter, or with an empty ID to the one that succession.Best chooses. A transfer needs neither this
+// node's disk nor incoming connections.
+//
+// Raft's own transfer refuses all entries until its target has them all, and may do so for good if the target is down. Transfer asks the
+// target first. Entries then wait for at most 3 s, while the target gets the last ones and stands for election (Raft, section 3.10). If
+// it does not lead by then, this node continues to lead.
+//
+// If leadership moves first for another reason, Transfer starts no election. It then succeeds only with an empty ID. Otherwise it
+// returns refusal.NoLeader, and the caller must ask the next leader.
 func (h *handover) Transfer(ctx context.Context, id string) error {
 	r, err := h.members.asLeader()
 	if err != nil || id == h.members.self {
 		return err
 	}
+	err = h.transfer(ctx, leadership{r, r.CurrentTerm()}, id)
+	if id == "" && errors.Is(err, refusal.NoLeader) {
+		return nil
+	}
+	return err
+}
+
+func (h *handover) transfer(ctx context.Context, own leadership, id string) error {
 	to, err := h.successor(ctx, id)
 	if err != nil {
 		return err
 	}
-	if err := h.awaitLog(ctx, catchUpTimeout, to, r.LastIndex()); err != nil {
+	if err := h.awaitLog(ctx, catchUpTimeout, own, to); err != nil {
 		return err
 	}
-	resume := h.appends.pause(ctx, handOverTimeout/2)
+	resume, err := h.members.appends.pause(ctx, stepTimeout)
+	if err != nil {
+		return errTransferTimedOut
+	}
 	defer resume()
 	if ctx.Err() != nil {
-		return notHandedOver("timed out; try again")
+		return errTransferTimedOut
 	}
-	if err := h.awaitLog(ctx, handOverTimeout/2, to, r.LastIndex()); err != nil {
+	if err := h.awaitLog(ctx, stepTimeout, own, to); err != nil {
 		return err
 	}
-	return h.handOver(ctx, r, to)
+	if to, err = h.successor(ctx, to.GetId()); err != nil { // one of the last entries may have removed it
+		return err
+	}
+	return h.handOver(ctx, own, to)
 }
 
 // successor returns the voter with an ID, or without an ID the best one.
@@ -92,13 +122,17 @@ func (h *handover) askVoters(ctx context.Context) []succession.Answer {
 	return asAnswers(h.peers.askRunning(ctx, others...), own)
 }
 
-// awaitLog waits until a node's log reaches an index.
-func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, to *fsmpb.Server, index uint64) error {
+// awaitLog waits until a node has all that the log holds now. It returns refusal.NoLeader once this node has been deposed: raft obeys a
+// request to stand for election from any sender and in any term, so a late one would depose the next leader.
+func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, own leadership, to *fsmpb.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	why := "is unreachable; start it, or choose another voter"
+	index, why := own.raft.LastIndex(), "is unreachable; start it, or choose another voter"
 	for {
 		status, err := h.peers.Status(ctx, to.GetId(), to.GetAddress())
+		if own.isOver() || status.Term > own.term { // a leader that waits for its disk is late to learn of a newer term
+			return refusal.NoLeader
+		}
 		if err == nil && status.LastIndex >= index {
 			return nil
 		}
@@ -113,12 +147,12 @@ func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, to *fsmp
 
 // handOver makes a node a candidate, and waits until this one no longer leads, or leads again: another one may hand
 // leadership back within moments.
-func (h *handover) handOver(ctx context.Context, r *raftfix.Instance, to *fsmpb.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout/2)
+func (h *handover) handOver(ctx context.Context, own leadership, to *fsmpb.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	asked, term := make(chan error, 1), r.CurrentTerm()
-	go func() { asked <- r.StartElection(to.GetId(), to.GetAddress()) }() // ends with its connection, or after raftfix.RPCTimeout
-	for r.State() == raft.Leader && r.CurrentTerm() == term {
+	asked := make(chan error, 1)
+	go func() { asked <- own.raft.StartElection(to.GetId(), to.GetAddress()) }() // ends with its connection, or after raftfix.RPCTimeout
+	for !own.isOver() {
 		select {
 		case err := <-asked:
 			if err != nil {

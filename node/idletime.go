@@ -33,17 +33,16 @@ func (b *leaderBatcher) keepTime(ctx context.Context) {
 
 // appendEmpty appends an entry without accesses, if it can.
 func (b *leaderBatcher) appendEmpty() {
-	if !b.appends.lock(b.tasks.Context()) {
-		return
-	}
-	defer b.appends.unlock()
-	now, err := b.clock.time(b.tasks.Context(), false)
-	if err != nil {
-		return
-	}
-	data, err := proto.Marshal(b.newEntry(now.UnixNano()))
-	if err != nil {
-		return
-	}
-	_ = raftfix.Wait(b.tasks.Context(), b.members.raft.Load().Apply(data, enqueueTimeout)) // the next round tries again
+	ctx := b.tasks.Context()
+	b.members.appends.inTurn(ctx, func(t turn) {
+		now, err := b.clock.time(ctx, false)
+		if err != nil {
+			return
+		}
+		data, err := proto.Marshal(b.newEntry(now.UnixNano()))
+		if err != nil {
+			return
+		}
+		_ = raftfix.Wait(ctx, t.apply(data)) // the next round tries again
+	})
 }

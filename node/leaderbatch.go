@@ -29,7 +29,6 @@ type leaderBatcher struct {
 	queue    *fairQueue
 	clock    leaderClock
 	marks    marks // of other nodes, for the next entry
-	appends  *appendLock
 	handover *handover
 	// pending counts the entries whose callers wait for results here.
 	pending *atomic.Int64
@@ -44,17 +43,21 @@ type leaderBatcher struct {
 }
 
 func (b *leaderBatcher) run(ctx context.Context) {
-	for b.queue.wait(ctx) && b.appends.lock(ctx) {
+	appendNext := func(t turn) {
 		if batch := b.queue.takeBatch(); len(batch) > 0 {
-			b.appendBatch(batch)
+			b.appendBatch(t, batch)
 		}
-		b.appends.unlock()
+	}
+	for b.queue.wait(ctx) {
+		if !b.members.appends.inTurn(ctx, appendNext) {
+			return
+		}
 	}
 }
 
 // appendBatch validates, stamps and appends one entry, waits until it is applied, and answers.
-func (b *leaderBatcher) appendBatch(batch []*call) {
-	now, err := b.ready()
+func (b *leaderBatcher) appendBatch(t turn, batch []*call) {
+	now, err := b.ready(t)
 	if err != nil {
 		answer(batch, nil, decision{err: err})
 		return
@@ -68,14 +71,14 @@ func (b *leaderBatcher) appendBatch(batch []*call) {
 	b.pending.Add(1)
 	defer b.pending.Add(-1)
 	sent := time.Now()
-	d := b.outcome(b.members.raft.Load().Apply(data, enqueueTimeout), len(entry.GetAccesses()))
+	d := b.outcome(t.apply(data), len(entry.GetAccesses()))
 	d.sent = sent
 	answer(batch, refused, d)
 }
 
 // ready returns the time to stamp once this node may append entries as leader.
-func (b *leaderBatcher) ready() (time.Time, error) {
-	if err := b.catchUp(); err != nil {
+func (b *leaderBatcher) ready(t turn) (time.Time, error) {
+	if err := b.catchUp(t); err != nil {
 		return time.Time{}, err
 	}
 	return b.checkClock()
@@ -85,13 +88,13 @@ func (b *leaderBatcher) ready() (time.Time, error) {
 // led. It validates accesses with that state, and goes on from its time.
 //
 // A former leader must fail here, with an error that is retried. Later checks could refuse its queue with DISK_LOW, which is final.
-func (b *leaderBatcher) catchUp() error {
-	r := b.members.raft.Load()
+func (b *leaderBatcher) catchUp(t turn) error {
+	r := t.raft
 	term := r.CurrentTerm()
 	if r == b.raft && term == b.term && r.State() == raft.Leader { // a leader that steps down keeps its term for a while
 		return nil
 	}
-	if err := raftfix.Wait(b.tasks.Context(), r.Barrier(enqueueTimeout)); err != nil {
+	if err := raftfix.Wait(b.tasks.Context(), t.barrier()); err != nil {
 		return refusal.NotLeader(b.members.Leader())
 	}
 	if r.State() != raft.Leader || r.CurrentTerm() != term {

@@ -23,6 +23,13 @@ type members struct {
 	raft          atomic.Pointer[raftfix.Instance]
 	onDisk        []*fsmpb.Server // until raft runs: the configuration in its log and snapshots
 	leaderChanged broadcast.Signal
+	appends       *appender
+}
+
+func newMembers(self string) *members {
+	m := &members{self: self}
+	m.appends = newAppender(&m.raft)
+	return m
 }
 
 // Leader is who leads, as this node knows; empty: nobody.
@@ -92,33 +99,30 @@ func (m *members) otherVoters() (others []*fsmpb.Server, majority int) {
 
 // addNonvoter changes the configuration for Node.AddNonvoter.
 func (m *members) addNonvoter(ctx context.Context, id, addr string) error {
-	r, err := m.asLeader()
-	if err != nil {
+	if _, err := m.asLeader(); err != nil {
 		return err
 	}
 	if s := m.find(id); s != nil {
 		if s.GetAddress() == addr {
-			return nil
+			return m.CatchUp(ctx) // an earlier call's change may not be committed yet
 		}
 		return refusal.Denied.With("a member with this ID already exists at another address")
 	}
-	return m.wait(ctx, r.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
+	return m.outcome(m.appends.addNonvoter(ctx, id, addr))
 }
 
 // AddVoter makes a member of raft's configuration a voter. It fails if that configuration is no longer the one at configIndex:
 // raft would otherwise add a member again that was removed meanwhile.
 func (m *members) AddVoter(ctx context.Context, id, addr string, configIndex uint64) error {
-	r, err := m.asLeader()
-	if err != nil {
+	if _, err := m.asLeader(); err != nil {
 		return err
 	}
-	return m.wait(ctx, r.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), configIndex, configTimeout))
+	return m.outcome(m.appends.addVoter(ctx, id, addr, configIndex))
 }
 
 // UpdateAddress changes the address of a member.
 func (m *members) UpdateAddress(ctx context.Context, id, addr string) error {
-	r, err := m.asLeader()
-	if err != nil {
+	if _, err := m.asLeader(); err != nil {
 		return err
 	}
 	s := m.find(id)
@@ -126,36 +130,33 @@ func (m *members) UpdateAddress(ctx context.Context, id, addr string) error {
 		return refusal.NotMember
 	}
 	if s.GetVoter() {
-		return m.wait(ctx, r.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
+		return m.outcome(m.appends.addVoter(ctx, id, addr, 0))
 	}
-	return m.wait(ctx, r.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
+	return m.outcome(m.appends.addNonvoter(ctx, id, addr))
 }
 
-// RemoveServer takes a node out of the configuration. It returns nil for one that is not in it.
+// RemoveServer takes a node out of the configuration. It also succeeds for one that is not in it.
 func (m *members) RemoveServer(ctx context.Context, id string) error {
-	r, err := m.asLeader()
-	if err != nil {
+	if _, err := m.asLeader(); err != nil {
 		return err
 	}
 	if m.find(id) == nil {
-		return nil
+		return m.CatchUp(ctx) // another call's removal may not be committed yet
 	}
-	return m.wait(ctx, r.RemoveServer(raft.ServerID(id), 0, configTimeout))
+	return m.outcome(m.appends.removeServer(ctx, id))
 }
 
 // CatchUp waits until this leader's store holds everything that was committed before. A leader that was
 // elected just now may have some of it only in its log.
 func (m *members) CatchUp(ctx context.Context) error {
-	r, err := m.asLeader()
-	if err != nil {
+	if _, err := m.asLeader(); err != nil {
 		return err
 	}
-	return m.wait(ctx, r.Barrier(configTimeout))
+	return m.outcome(m.appends.barrier(ctx))
 }
 
-// wait waits for a change of the configuration, or a barrier.
-func (m *members) wait(ctx context.Context, f raft.Future) error {
-	err := raftfix.Wait(ctx, f)
+// outcome maps the error of a barrier, or of a change of the configuration, to a refusal.
+func (m *members) outcome(err error) error {
 	switch {
 	case err == nil:
 		return nil

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -65,5 +66,31 @@ func TestLatePromotion(t *testing.T) {
 	g.changed("remove n2", func(leader *Node) error { return leader.RemoveServer(t.Context(), "n2") })
 	if err := g.node("n1").AddVoter(t.Context(), "n2", g.addrs["n2"], seen); err == nil || len(g.node("n1").Servers()) != 1 {
 		t.Errorf("%v: raft has %v", err, g.node("n1").Servers())
+	}
+}
+
+// TestRepeatedChangeWaitsForTheCommit: raft's configuration shows a change before it is committed.
+func TestRepeatedChangeWaitsForTheCommit(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(context.Context, *Node) error{
+		"a removal":    func(ctx context.Context, n *Node) error { return n.RemoveServer(ctx, "n3") },
+		"a new member": func(ctx context.Context, n *Node) error { return n.addNonvoter(ctx, "n4", "n4.test:7443") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newSickGroup(t, 3)
+			n1, heal := g.node("n1"), g.lockDisks("n2", "n3")
+			first := inBackground(func() error { return change(t.Context(), n1) })
+			g.until("the change to enter the log", func() bool { return len(n1.Servers()) != 3 })
+			if briefly(t, func(ctx context.Context) error { return change(ctx, n1) }) == nil {
+				t.Error("the second call succeeded before the change was committed")
+			}
+			heal()
+			g.must(change(t.Context(), n1))
+			if servers := n1.Store().State().Configuration.GetServers(); len(servers) == 3 {
+				t.Errorf("the store still has %v", servers)
+			}
+			g.must(<-first)
+		})
 	}
 }

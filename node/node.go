@@ -75,7 +75,7 @@ func Open(c Config) (*Node, error) {
 }
 
 func open(c Config) (*Node, error) {
-	n := &Node{cfg: c.withDefaults(), members: &members{self: c.ID}, started: make(chan struct{})}
+	n := &Node{cfg: c.withDefaults(), members: newMembers(c.ID), started: make(chan struct{})}
 	n.tasks = tasks.New(n.cfg.Logger, n.stopRaft)
 	if err := n.open(); err != nil {
 		return nil, errors.Join(advise(err), n.Close())
@@ -151,8 +151,8 @@ func (n *Node) checkEmptyLog() error {
 
 // connectParts gives each part of the node those that it calls.
 func (n *Node) connectParts() {
-	peers, appends := peers{n.cfg.Peers, n.tasks}, newAppendLock()
-	n.handover = &handover{members: n.members, peers: peers, appends: appends, own: n.asVoter}
+	peers := peers{n.cfg.Peers, n.tasks}
+	n.handover = &handover{members: n.members, peers: peers, own: n.asVoter}
 	disk := ownDisk{id: n.cfg.ID, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey}
 	n.machine = &machine{
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
@@ -162,8 +162,8 @@ func (n *Node) connectParts() {
 	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog)}
 	n.leader = &leaderBatcher{
 		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(maxQueued, n.backlog),
-		clock:   leaderClock{clock: newClock(n.cfg.Now), members: n.members, peers: peers},
-		appends: appends, handover: n.handover, pending: &n.machine.pending,
+		clock:    leaderClock{clock: newClock(n.cfg.Now), members: n.members, peers: peers},
+		handover: n.handover, pending: &n.machine.pending,
 	}
 	n.proposer = &proposer{
 		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, followerQueue: n.follower.queue, leaderQueue: n.leader.queue,
