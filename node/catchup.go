@@ -29,7 +29,8 @@ type catchUp struct {
 	warnedIn uint64 // the last term whose leader was logged as damaged; only run uses it
 }
 
-// CaughtUp reports whether this node's store has caught up with the leader's, and has not fallen behind again.
+// CaughtUp reports whether this node's store has caught up with the leader's, and has not fallen behind again. The store may still
+// be seconds behind, so this does not say that the node has any given entry.
 func (n *Node) CaughtUp() bool { return n.catchUp.done.Load() }
 
 // run keeps checking, because a node can get stuck under one leader. It checks at once with a new leader, because a node that had

@@ -19,11 +19,11 @@ const (
 	probePause = 5 * time.Millisecond
 )
 
-// unfit returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
+// notKeepingUpWithinLease returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
 //
-// A server must store a new entry within a leader's lease. Every call would wait for a slower one. And up to 0.7.0, a server answers no
-// heartbeat while it syncs, so a leader that needed it would step down at every write.
-func (s Service) unfit(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
+// It applies the test of package standing to a new entry, and allows only a leader's lease for it. Every call would wait for a slower
+// server. And up to 0.7.0, a server answers no heartbeat while it syncs, so a leader that needed it would step down at every write.
+func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
 	why := map[string]string{}
 	unproven := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
 	for probe := 0; probe < probes && len(unproven) > 0; probe++ {

@@ -33,7 +33,7 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		return removed, noQuorumLeft(id + " is the only voter and cannot be removed: join another node first, or stop this one to shut down the cluster")
 	}
 	next := slices.DeleteFunc(votersOf(st), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
-	unfit, err := s.unfit(ctx, next)
+	unfit, err := s.notKeepingUpWithinLease(ctx, next)
 	if err != nil {
 		return removed, err
 	}

@@ -28,7 +28,7 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 		return nil, nil
 	}
 	others, _ := st.Without(id)
-	unfit, err := s.unfit(ctx, others)
+	unfit, err := s.notKeepingUpWithinLease(ctx, others)
 	if err != nil {
 		return nil, err
 	}

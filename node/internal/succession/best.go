@@ -17,14 +17,14 @@ func Best(answers []Answer) Voter {
 	return bestOf(answers)
 }
 
-// bestOf ignores clocks. Among the voters that keep up, it prefers those with room, and then the quicker disk. If none keeps up, it
-// takes the longest log.
+// bestOf ignores clocks. Among the voters that match the leader, it prefers those with room, and then the quicker disk. If none does,
+// it takes the longest log.
 func bestOf(answers []Answer) Voter {
 	if len(answers) == 0 {
 		return Voter{}
 	}
-	if keepingUp := where(answers, keepsUp); len(keepingUp) > 0 {
-		return slices.MinFunc(keepingUp, compareDisks).Voter
+	if matching := where(answers, matchesLeader); len(matching) > 0 {
+		return slices.MinFunc(matching, compareDisks).Voter
 	}
 	return slices.MinFunc(answers, func(a, b Answer) int {
 		return cmp.Or(cmp.Compare(b.LastIndex, a.LastIndex), compareDisks(a, b))

@@ -70,7 +70,7 @@ func Decide(m Memory, f Facts) (Memory, Decision) {
 
 // healthierVoter returns "" unless a majority without the leader would serve better, and its election is worth the time.
 func (m *Memory) healthierVoter(f Facts, why Symptom) string {
-	healthy := where(f.Answers, keepsUp)
+	healthy := where(f.Answers, matchesLeader)
 	if why == SlowerDisk {
 		healthy = where(healthy, isMuchQuicker)
 	}

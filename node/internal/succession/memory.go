@@ -21,7 +21,7 @@ type Memory struct {
 	entry                  uint64 // Facts.Entry at the last tick
 	stuckFor, unreachedFor time.Duration
 
-	lost     time.Duration // how long this leader has been sick while a majority kept up
+	lost     time.Duration // how long this leader has been sick while a majority matched it
 	lastSick time.Duration
 
 	triedIn                                 uint64 // the term of a sick leader's last try, until that has succeeded

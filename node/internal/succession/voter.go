@@ -31,9 +31,9 @@ type Answer struct {
 	Leader Voter
 }
 
-// keepsUp judges a follower by its log and store, since heartbeats say nothing about those. Under load a follower is always a little
-// behind, so the leader must have waited for a Tick before it asked.
-func keepsUp(a Answer) bool {
+// matchesLeader reports whether a follower could take over at once. It judges the log and the store, since heartbeats say nothing about
+// those. Under load a follower is always a little behind, so the leader must have waited for a Tick before it asked.
+func matchesLeader(a Answer) bool {
 	follows := !a.Leads && a.Term <= a.Leader.Term // a leader that waits for its disk is late to learn of a newer one
 	return follows && !a.CutOff && a.LastIndex >= a.Leader.LastIndex && a.Applied >= a.Leader.Applied
 }
