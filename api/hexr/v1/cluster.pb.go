@@ -762,8 +762,11 @@ type Member struct {
 	ScrubbedAt              *timestamppb.Timestamp `protobuf:"bytes,48,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                                           // likewise
 	SnapshotsFailing        bool                   `protobuf:"varint,49,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`                        // likewise
 	Backlog                 bool                   `protobuf:"varint,50,opt,name=backlog,proto3" json:"backlog,omitempty"`                                                                  // likewise
-	unknownFields           protoimpl.UnknownFields
-	sizeCache               protoimpl.SizeCache
+	// How far its clock is ahead of the voters' median, or behind it if negative. Unset if that is within 5 s, or if the node that
+	// answers runs 0.9.0 or earlier.
+	ClockSkew     *durationpb.Duration `protobuf:"bytes,51,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -922,6 +925,13 @@ func (x *Member) GetBacklog() bool {
 	return false
 }
 
+func (x *Member) GetClockSkew() *durationpb.Duration {
+	if x != nil {
+		return x.ClockSkew
+	}
+	return nil
+}
+
 type RemoveMemberRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -1011,8 +1021,10 @@ func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
 }
 
 type TransferLeadershipRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // empty: the most up to date voter
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If this is empty, the leader chooses. It prefers a voter with a right clock, then one that has its whole log, then one with free
+	// space, and then the quickest disk.
+	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3581,7 +3593,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xe2\x04\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x9c\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3603,7 +3615,9 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\vscrubbed_at\x180 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"scrubbedAt\x12+\n" +
 	"\x11snapshots_failing\x181 \x01(\bR\x10snapshotsFailing\x12\x18\n" +
-	"\abacklog\x182 \x01(\bR\abacklog\"X\n" +
+	"\abacklog\x182 \x01(\bR\abacklog\x128\n" +
+	"\n" +
+	"clock_skew\x183 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -3911,87 +3925,88 @@ var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	62, // 12: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
 	63, // 13: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
 	62, // 14: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
-	63, // 15: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	62, // 16: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	22, // 17: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	62, // 18: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	62, // 19: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 20: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	61, // 21: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	62, // 22: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
-	35, // 23: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
-	62, // 24: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
-	62, // 25: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	36, // 26: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	36, // 27: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	36, // 28: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	43, // 29: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	62, // 30: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	48, // 31: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	62, // 32: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	62, // 33: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	62, // 34: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	49, // 35: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	48, // 36: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	48, // 37: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	62, // 38: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	62, // 39: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	63, // 40: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
-	0,  // 41: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 42: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 43: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	10, // 44: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	12, // 45: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	14, // 46: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	16, // 47: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	18, // 48: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	20, // 49: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	23, // 50: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	25, // 51: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	27, // 52: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	29, // 53: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	31, // 54: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	33, // 55: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	37, // 56: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	39, // 57: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	41, // 58: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	44, // 59: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	46, // 60: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	50, // 61: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	52, // 62: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	54, // 63: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	56, // 64: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	58, // 65: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
-	2,  // 66: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 67: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 68: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	11, // 69: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	13, // 70: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	15, // 71: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	17, // 72: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	19, // 73: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	21, // 74: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	24, // 75: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	26, // 76: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	28, // 77: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	30, // 78: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	32, // 79: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	34, // 80: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	38, // 81: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	40, // 82: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	42, // 83: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	45, // 84: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	47, // 85: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	51, // 86: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	53, // 87: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	55, // 88: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	57, // 89: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	59, // 90: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
-	66, // [66:91] is the sub-list for method output_type
-	41, // [41:66] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	63, // 15: hexr.v1.Member.clock_skew:type_name -> google.protobuf.Duration
+	63, // 16: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	62, // 17: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	22, // 18: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	62, // 19: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	62, // 20: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 21: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	61, // 22: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	62, // 23: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	35, // 24: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	62, // 25: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	62, // 26: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	36, // 27: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	36, // 28: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	36, // 29: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	43, // 30: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	62, // 31: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	48, // 32: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	62, // 33: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	62, // 34: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	62, // 35: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	49, // 36: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	48, // 37: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	48, // 38: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	62, // 39: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	62, // 40: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	63, // 41: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
+	0,  // 42: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 43: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 44: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	10, // 45: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	12, // 46: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	14, // 47: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	16, // 48: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	18, // 49: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	20, // 50: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	23, // 51: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	25, // 52: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	27, // 53: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	29, // 54: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	31, // 55: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	33, // 56: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	37, // 57: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	39, // 58: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	41, // 59: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	44, // 60: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	46, // 61: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	50, // 62: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	52, // 63: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	54, // 64: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	56, // 65: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	58, // 66: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
+	2,  // 67: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 68: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 69: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	11, // 70: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	13, // 71: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	15, // 72: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	17, // 73: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	19, // 74: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	21, // 75: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	24, // 76: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	26, // 77: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	28, // 78: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	30, // 79: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	32, // 80: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	34, // 81: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	38, // 82: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	40, // 83: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	42, // 84: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	45, // 85: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	47, // 86: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	51, // 87: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	53, // 88: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	55, // 89: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	57, // 90: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	59, // 91: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
+	67, // [67:92] is the sub-list for method output_type
+	42, // [42:67] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }

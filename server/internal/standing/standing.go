@@ -18,7 +18,7 @@ type Standing int
 const (
 	Down    Standing = iota // it does not answer, or its raft does not run
 	Behind                  // it is catching up, or stuck
-	Current                 // a quorum can rely on it
+	KeepsUp                 // it has caught up and has the entry that Ask waited for, so a quorum can rely on it
 )
 
 // Of judges what Ask returned.
@@ -29,7 +29,7 @@ func Of(status *clusterpb.StatusResponse, err error) Standing {
 	case status.GetCatchingUp():
 		return Behind
 	}
-	return Current
+	return KeepsUp
 }
 
 // Ask returns a member's status, and sets CatchingUp in it unless the member's log reaches index before ctx ends. The index is
@@ -38,7 +38,7 @@ func Of(status *clusterpb.StatusResponse, err error) Standing {
 // The member's own word is not enough: it takes seconds to notice that it is stuck, and nodes up to 0.4.0 never do.
 func Ask(ctx context.Context, index uint64, ask func() (*clusterpb.StatusResponse, error)) (*clusterpb.StatusResponse, error) {
 	status, err := ask()
-	for Of(status, err) == Current && status.GetLastIndex() < index {
+	for Of(status, err) == KeepsUp && status.GetLastIndex() < index {
 		if ctx.Err() != nil {
 			status.CatchingUp = true
 			break

@@ -10,7 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-func TestOnlyAMemberThatKeepsUpIsCurrent(t *testing.T) {
+func TestWhichMembersKeepUp(t *testing.T) {
 	type status = clusterpb.StatusResponse
 	const index, limit = 100_000, 2 * time.Second
 	for name, c := range map[string]struct {
@@ -18,9 +18,9 @@ func TestOnlyAMemberThatKeepsUpIsCurrent(t *testing.T) {
 		want         Standing
 		takes        time.Duration
 	}{
-		"up to date":         {first: &status{LastIndex: index}, want: Current},
-		"in an election":     {first: &status{LastIndex: index, Role: "candidate"}, want: Current},
-		"busy":               {first: &status{LastIndex: 1}, later: &status{LastIndex: index}, want: Current, takes: time.Second},
+		"up to date":         {first: &status{LastIndex: index}, want: KeepsUp},
+		"in an election":     {first: &status{LastIndex: index, Role: "candidate"}, want: KeepsUp},
+		"busy":               {first: &status{LastIndex: 1}, later: &status{LastIndex: index}, want: KeepsUp, takes: time.Second},
 		"stuck, and unaware": {first: &status{LastIndex: index - 1}, later: &status{LastIndex: index - 1}, want: Behind, takes: limit},
 		"falls silent":       {first: &status{LastIndex: 1}, want: Behind, takes: limit},
 		"catching up":        {first: &status{LastIndex: 1, CatchingUp: true}, want: Behind},

@@ -93,7 +93,8 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 		case n.GetState() == "unreachable" && !quorum: // no token can be made now
 			found = append(found, n.GetId()+" does not answer as a member: start it with its original disk, because an empty one cannot rejoin without a quorum"+ifItRuns)
 		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
+			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk. "+
+				"If it will not return under that name, run `hexrd members remove "+n.GetId()+"`, because the cluster still counts it"+ifItRuns)
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
 		case n.GetCutOff():
@@ -102,6 +103,7 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, more Details)
 			found = append(found, n.GetId()+" is behind the leader, so it can't make up for a failed node: if its lag does not shrink, check its log, disk and network")
 		}
 	}
+	found = append(found, wrongClocks(m)...)
 	found = append(found, backlogs(s, m)...) // first, since a lack of CPU also makes writes slow
 	found = append(found, slowDisks(s, m)...)
 	found = append(found, diskProblems(s, m)...)
