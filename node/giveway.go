@@ -51,7 +51,7 @@ func (g giveWay) run(ctx context.Context) {
 			asked.ask(others, before)
 			if facts.AskedAll {
 				warning.Do(func() {
-					g.cfg.Logger.Warn("this leader serves poorly, but too few other voters keep up to replace it; see `hexrd status`", "symptom", decision.Why)
+					g.cfg.Logger.Warn("this leader serves poorly, but no other voter can replace it now; see `hexrd status`", "symptom", decision.Why)
 				})
 			}
 		}

@@ -29,7 +29,7 @@ var (
 	errTransferTimedOut = notHandedOver("timed out; try again")
 )
 
-// notHandedOver: leadership stays where it is. why also says what to do.
+// notHandedOver: the successor did not take over. why also says what to do.
 func notHandedOver(why string) error {
 	return errNotHandedOver.With(errNotHandedOver.Message + ": " + why)
 }
@@ -56,7 +56,8 @@ func (l leadership) isOver() bool {
 //
 // Raft's own transfer refuses all entries until its target has them all, and may do so for good if the target is down. Transfer asks the
 // target first. Entries then wait for at most 3 s, while the target gets the last ones and stands for election (Raft, section 3.10). If
-// it does not lead by then, this node continues to lead.
+// it does not lead by then, this node appends again. A target whose disk is that slow then loses its election, and may still depose this
+// node with its new term.
 //
 // If leadership moves first for another reason, Transfer starts no election. It then succeeds only with an empty ID. Otherwise it
 // returns refusal.NoLeader, and the caller must ask the next leader.

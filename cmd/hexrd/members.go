@@ -34,7 +34,7 @@ func newMembersCommand() *cobra.Command {
 				}
 				return o.one(map[string]string{"removed": args[0]}, "%s is removed: `hexrd status` shows how many failures the cluster can now tolerate", args[0])
 			}),
-		clientCommand("transfer [NODE-ID]", "Transfer leadership to the given voter, or to the best one that keeps up", cobra.MaximumNArgs(1),
+		clientCommand("transfer [NODE-ID]", "Transfer leadership to the given voter, or to the one that the leader ranks best", cobra.MaximumNArgs(1),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {
 				to := ""
 				if len(args) == 1 {

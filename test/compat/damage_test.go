@@ -12,6 +12,7 @@ import (
 )
 
 // TestBadBlockOfAReleasedLeader: releases up to 0.8.0 send a snapshot without checking all of its blocks, and never scrub.
+// Later ones find the bad block, and send the snapshot all the same.
 func TestBadBlockOfAReleasedLeader(t *testing.T) {
 	t.Parallel()
 	c, nodes := startReleased(t, 1)
@@ -30,7 +31,11 @@ func TestBadBlockOfAReleasedLeader(t *testing.T) {
 	}
 	follower.Stop() // so that its next scrub has seen the snapshot's tables
 	follower.start(testcluster.Program(t))
-	want := regexp.MustCompile(`\nn1 .* not yet scrubbed\nn2 .* clean as of`)
+	scrubOfLeader := "not yet scrubbed"
+	if strings.Contains(leader.output(), "this node has a damaged file") {
+		scrubOfLeader = "damaged"
+	}
+	want := regexp.MustCompile(`\nn1 .* ` + scrubOfLeader + `\nn2 .* clean as of`)
 	follower.await("a clean scrub", func() bool { return want.MatchString(clusterOf(follower).run(current(t), operator, "members")) })
 	load.c = clusterOf(leader, follower)
 	load.c.lead(follower)

@@ -13,7 +13,7 @@ func wrongClocks(m *hexrv1.MembersResponse) (found []string) {
 		if n.GetClockSkew() == nil {
 			continue
 		}
-		skew, direction, effect := n.GetClockSkew().AsDuration(), "ahead of", "lead"
+		skew, direction, effect := n.GetClockSkew().AsDuration(), "ahead of", "serve as the leader"
 		if skew < 0 {
 			direction = "behind"
 		}

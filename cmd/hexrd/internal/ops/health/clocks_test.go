@@ -19,7 +19,7 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 		{Id: "n4", Suffrage: "nonvoter", State: "follower", Disk: "ok", ClockSkew: durationpb.New(-7 * time.Second)},
 	}}
 	want := []string{
-		"the clock of n3 is 1m0s ahead of the voters' median, so it cannot lead: check NTP on every node",
+		"the clock of n3 is 1m0s ahead of the voters' median, so it cannot serve as the leader: check NTP on every node",
 		"the clock of n4 is 7s behind the voters' median, so it cannot become a voter: check NTP on every node",
 	}
 	if got := Problems(&hexrv1.StatusResponse{Leader: "n1"}, m, Details{}); !slices.Equal(got, want) {
