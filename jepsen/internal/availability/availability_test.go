@@ -88,3 +88,13 @@ func TestSelect(t *testing.T) {
 		t.Errorf("an unknown case: %v", err)
 	}
 }
+
+func TestSelectPairs(t *testing.T) {
+	for pattern, want := range map[string]int{"*": len(regularPairs), "pair-*": 49, "pair-kill+*": 7, "pair-pause+kill": 1, "*-kill": 0} {
+		got, err := Select([]string{pattern})
+		got = slices.DeleteFunc(got, func(c Case) bool { return !c.isPair() })
+		if err != nil || len(got) != want {
+			t.Errorf("%s: got %v, %v; want %d pairs", pattern, names(got), err, want)
+		}
+	}
+}

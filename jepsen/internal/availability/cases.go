@@ -23,7 +23,7 @@ type Case struct {
 	demands []demand // none: the case is only reported
 }
 
-func cases() []Case { return slices.Concat(oneSickNode(), reported(), severalNodes()) }
+func cases() []Case { return slices.Concat(oneSickNode(), reported(), severalNodes(), pairs()) }
 
 func oneSickNode() []Case {
 	drop := network.Rule{Drop: true}
@@ -95,6 +95,7 @@ func onEither(name string, f fault, demands ...demand) []Case {
 }
 
 // Select returns the cases whose names match any of the shell patterns. Each pattern must match a case.
+// A pair that is not one of regularPairs matches only a pattern that starts with "pair-".
 func Select(patterns []string) ([]Case, error) {
 	all := cases()
 	for _, pattern := range patterns {
@@ -106,6 +107,9 @@ func Select(patterns []string) ([]Case, error) {
 }
 
 func (c Case) matches(pattern string) bool {
+	if c.onlyOnRequest() && !strings.HasPrefix(pattern, pairPrefix) {
+		return false
+	}
 	matched, _ := path.Match(pattern, c.Name) // a malformed pattern matches nothing
 	return matched
 }

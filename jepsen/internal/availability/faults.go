@@ -104,6 +104,10 @@ func disk(f lazyfs.Faults) fault {
 
 func syncs(take time.Duration) fault { return disk(lazyfs.Faults{SyncDelay: take}) }
 
+func clockAhead(by time.Duration) fault {
+	return func(_ context.Context, _ *nemesis.Target, n *arena.Node) error { return n.SetClock(by) }
+}
+
 // stall lets no sync finish for d.
 func stall(d time.Duration) fault {
 	return func(ctx context.Context, t *nemesis.Target, n *arena.Node) error {

@@ -31,8 +31,14 @@ func (c Case) Hold(ctx context.Context, t *nemesis.Target, recorder *history.Rec
 	if err != nil {
 		return Observed{}, err
 	}
+	nodes := append([]*arena.Node{leader}, peers(t, leader)...)
+	if c.isPair() {
+		if err := slowDown(ctx, t, leader, nodes[len(c.faults):]); err != nil {
+			return Observed{}, err
+		}
+	}
 	start := recorder.Now()
-	stop := c.inject(ctx, t, append([]*arena.Node{leader}, peers(t, leader)...))
+	stop := c.inject(ctx, t, nodes)
 	sleep.For(ctx, Length)
 	err = until(ctx, "the running calls to end", func(context.Context) bool { return allEndedAfter(recorder.Ops(), start+Length) })
 	if err := errors.Join(err, stop()); err != nil {
