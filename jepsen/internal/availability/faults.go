@@ -65,16 +65,14 @@ func withPeers(out, in network.Rule) fault {
 	}
 }
 
-// withEveryone is withPeers for the clients' packets too.
-func withEveryone(out, in network.Rule) fault {
+// onAllLinks puts a rule on all packets from and to the node, including those of clients.
+func onAllLinks(rule network.Rule) fault {
 	return func(ctx context.Context, t *nemesis.Target, n *arena.Node) error {
-		t.Network.Set(n.ID, network.Outside, out)
-		t.Network.Set(network.Outside, n.ID, in)
-		return withPeers(out, in)(ctx, t, n)
+		t.Network.Set(n.ID, network.Outside, rule)
+		t.Network.Set(network.Outside, n.ID, rule)
+		return withPeers(rule, rule)(ctx, t, n)
 	}
 }
-
-func onAllLinks(rule network.Rule) fault { return withEveryone(rule, rule) }
 
 // bridge cuts the node off from one peer.
 func bridge(_ context.Context, t *nemesis.Target, n *arena.Node) error {
@@ -89,13 +87,19 @@ func lostAnswers(_ context.Context, t *nemesis.Target, n *arena.Node) error {
 	return nil
 }
 
-// firewall drops all packets to the node's port. The connections that the node opens still work.
-func firewall(ctx context.Context, t *nemesis.Target, n *arena.Node) error {
+// firewall drops all packets to the node's port. The connections that the node opens still work. It sets no rule for outgoing
+// packets, since that would replace another node's firewall.
+func firewall(_ context.Context, t *nemesis.Target, n *arena.Node) error {
 	address, err := netip.ParseAddrPort(n.Address)
 	if err != nil {
 		return err
 	}
-	return withEveryone(network.Rule{}, network.Rule{Drop: true, ToPort: address.Port()})(ctx, t, n)
+	closed := network.Rule{Drop: true, ToPort: address.Port()}
+	t.Network.Set(network.Outside, n.ID, closed)
+	for _, peer := range peers(t, n) {
+		t.Network.Set(peer.ID, n.ID, closed)
+	}
+	return nil
 }
 
 func disk(f lazyfs.Faults) fault {
