@@ -38,7 +38,7 @@ func pairs() (all []Case) {
 		{"sync-0.5s", verified(syncs(slow), syncTakes(slow))},
 		{"disk-hangs", verified(disk(lazyfs.Faults{Delay: hung}), syncTakes(hung))},
 		{"disk-full", verified(disk(lazyfs.Faults{Full: true}), diskIsFull)},
-		{"clock", clockAhead(time.Minute)},
+		{"clock", verified(clockAhead(time.Minute), clockIsAhead)},
 	}
 	for _, leader := range faults {
 		for _, follower := range faults {

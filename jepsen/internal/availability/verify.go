@@ -89,3 +89,22 @@ func diskIsFull(_ context.Context, _ *nemesis.Target, n *arena.Node) error {
 	}
 	return nil
 }
+
+// clockIsAhead asks the cluster, since a node tells its time only to other nodes.
+func clockIsAhead(ctx context.Context, t *nemesis.Target, n *arena.Node) error {
+	op, err := t.Cluster.Operator(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = op.Close() }()
+	members, err := op.Members(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range members.GetMembers() {
+		if m.GetId() == n.ID && m.GetClockSkew().AsDuration() > 0 {
+			return nil
+		}
+	}
+	return errors.New("the cluster does not report that its clock is ahead")
+}
