@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
@@ -85,12 +86,13 @@ func (n *node) acquire() (_ *channel, err error) {
 }
 
 // release closes a channel that cannot connect once it has no users. gRPC would redial it forever, and a fleet's dials must come
-// only from calls, which are paced.
+// only from calls, which are paced. A successful dial is not enough: a node that is stopping completes the handshake, and then hangs up.
 func (n *node) release(ch *channel, users int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	ch.users -= users
-	if ch == n.channel && ch.failed.Load() != nil {
+	cannotConnect := ch.failed.Load() != nil || ch.GetState() == connectivity.TransientFailure
+	if ch == n.channel && cannotConnect {
 		n.closeIdleChannel()
 	}
 }

@@ -20,6 +20,7 @@ var (
 	gone    = host{dropsUntil: forever}
 	stopped = host{refusesUntil: forever}
 	slow    = host{delay: 3 * time.Second}
+	closing = host{hangsUp: true}
 
 	errEnough = errors.New("the test has seen enough")
 )
@@ -201,5 +202,21 @@ func TestCallsShareFewAttempts(t *testing.T) {
 				t.Errorf("%+v: %d dials for the calls, %d in all, and %d still open", h, dials, n.dials.Load(), n.open.Load())
 			}
 		})
+	}
+}
+
+// A node that is stopping completes handshakes. If gRPC redialled it, each of them would pull the call back from the silent node, and
+// the call would never get past those two.
+func TestStoppingNodeBesideASilentOne(t *testing.T) {
+	t.Parallel()
+	for kind, call := range kindsOfCall {
+		for _, silent := range []host{hung, gone} {
+			n := &network{hosts: []host{closing, silent, healthy, healthy, healthy}}
+			n.run(t, "a,b,c,d,e", func(t *testing.T, bot *client.Client) {
+				if err := call(t.Context(), bot); err != nil || n.now() > 4*time.Second {
+					t.Errorf("%s, %+v: after %v: %v", kind, silent, n.now(), err)
+				}
+			})
+		}
 	}
 }

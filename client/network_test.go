@@ -32,6 +32,7 @@ type host struct {
 	hangsUntil   time.Duration // in between, connections are accepted, but nothing is sent
 	delay        time.Duration // of everything that it sends
 	noLeader     bool
+	hangsUp      bool // it closes each connection after the handshake, as a node does while it stops
 }
 
 // network is fake nodes and name servers, with real TLS and a fake clock. The name "a-b" has the records a and b. Clients choose at
@@ -123,6 +124,10 @@ func (n *network) dial(ctx context.Context, _, record string) (net.Conn, error) 
 
 func (n *network) serve(h host, conn *tls.Conn) {
 	if conn.Handshake() != nil {
+		return
+	}
+	if h.hangsUp {
+		_ = conn.Close()
 		return
 	}
 	if conn.ConnectionState().NegotiatedProtocol == "h2" {
