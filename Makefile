@@ -336,7 +336,7 @@ jepsen-short: ## Run real nodes under faults for a minute or two
 	$(BOUND) $(JEPSEN) -out jepsen-out/short -runs 2 -run 20s $(FLAGS)
 
 .PHONY: jepsen-availability
-jepsen-availability: ## Hold one fault at a time for 45 s, in all or some CASES: the cluster must serve meanwhile (as root)
+jepsen-availability: ## Hold one or two faults for 45 s, in the regular or some CASES: the cluster must serve meanwhile (as root)
 	$(JEPSEN) -out jepsen-out/availability -availability '$(or $(CASES),*)' $(FLAGS)
 
 .PHONY: jepsen-upgrade

@@ -20,8 +20,18 @@ const pairPrefix = "pair-"
 // this makes the sick follower its first choice, unless hexrd notices the fault.
 const healthySyncs = 20 * ms
 
-// regularPairs are part of every campaign. The other pairs run only on request, since all 49 would double its length.
+// regularPairs are part of every campaign, and include each pair that has ever failed. The others run only on request, since all 49
+// would almost double the campaign's length.
 var regularPairs = []string{
+	"pair-kill+kill",
+	"pair-pause+firewall",
+	"pair-pause+disk-full",
+	"pair-firewall+firewall",
+	"pair-firewall+sync-0.5s",
+	"pair-firewall+disk-hangs",
+	"pair-sync-0.5s+clock",
+	"pair-disk-hangs+pause",
+	"pair-disk-full+disk-full",
 	"pair-clock+clock",
 }
 
