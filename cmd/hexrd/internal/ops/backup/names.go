@@ -51,11 +51,9 @@ func (o owner) gave(name string) bool {
 
 // newest returns the time of the owner's newest backup before limit; zero: it has none in the folder.
 func (o owner) newest(ctx context.Context, f *bucket.Folder, limit time.Time) (newest time.Time, err error) {
-	names, err := f.List(ctx, o.prefix())
-	for _, name := range names {
-		if o.gave(name) && name < o.nameAt(limit) {
-			newest, _ = timeOf(name)
-		}
+	h, err := o.holdings(ctx, f, limit)
+	if len(h.backups) > 0 {
+		newest, _ = timeOf(h.backups[len(h.backups)-1])
 	}
 	return newest, err
 }

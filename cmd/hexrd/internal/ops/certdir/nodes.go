@@ -62,7 +62,7 @@ func FirstNodes(td spiffeid.TrustDomain, nodes, shared []string, ttl time.Durati
 // SetHosts sets a node's names, each as HOST[:PORT]. The node advertises the first, which defaults to its ID. Other identities get
 // no host names, because clients that verify only those would accept them as nodes.
 func (r *Request) SetHosts(hosts []string) error {
-	switch isNode := r.caller.Class == fsm.ClassNode; {
+	switch isNode := r.isNode(); {
 	case !isNode && len(hosts) > 0:
 		return errors.New("only a node's certificate can have host names")
 	case isNode && len(hosts) == 0:
