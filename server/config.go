@@ -71,6 +71,9 @@ type Config struct {
 	// Traced hears of each call whose caller traces it (api.Config); nil: nobody does.
 	Traced func(method, answer, parent string, began time.Time)
 
+	// DroppedLogLines returns how many lines Logger has dropped so far, for a metric; nil: it drops none.
+	DroppedLogLines func() uint64
+
 	Logger  *slog.Logger // nil: no log
 	Version string       // shown in status
 }

@@ -76,6 +76,13 @@ func (m metrics) addNode(healthy func() (bool, string), source identity.Source) 
 	})
 }
 
+// addLog adds what a node reports about its own log, also while it waits for a cluster. dropped may be nil.
+func (m metrics) addLog(dropped func() uint64) {
+	if dropped != nil {
+		m.counter("log_lines_dropped_total", "Log lines that were dropped, because their reader was too slow or a write failed.", dropped)
+	}
+}
+
 func (m metrics) addRaft(n *node.Node) {
 	m.gauge("raft_has_leader", "1 if this node knows a leader.", func() float64 {
 		leader, _ := n.Leader()

@@ -49,6 +49,7 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	b := waitingBackend{w: w, ring: ring, nodeID: s.NodeID(), version: s.cfg.Version, dataDir: s.cfg.DataDir}
 	registry := prometheus.NewRegistry()
 	metrics{registry}.addNode(b.Healthy, s.identity.source)
+	metrics{registry}.addLog(s.cfg.DroppedLogLines)
 	f, err := s.serve(l, api.Config{Backend: b, Registry: registry}, waitingService{w: w})
 	if err != nil {
 		return false, err

@@ -33,6 +33,7 @@ in a partial success are not sent again: the log has an error with the range of 
 
 Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			log := startService(cmd).Logger()
 			if file, ok := strings.CutPrefix(to, "file:"); ok && sameFile(file, state) {
 				return exit.Usagef("--state would overwrite the rows: use different files for --state and --to")
 			}
@@ -40,7 +41,6 @@ Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 			if err != nil {
 				return exit.WrongUsage(err)
 			}
-			log := serviceLogger(cmd)
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				defer logOwnExpiry(cmd, log)()
 				s := ship.Shipper{Client: c, To: receiver, State: state, Log: log}

@@ -78,6 +78,7 @@ Give it the identity /hexr/backup/NAME, which can do nothing else.
 ` + placesHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			s.Log = startService(cmd).Logger()
 			if s.Every < time.Second || s.Keep < 1 {
 				return exit.Usagef("--every must be at least 1s, and --keep at least 1")
 			}
@@ -92,7 +93,6 @@ Give it the identity /hexr/backup/NAME, which can do nothing else.
 			if err := f.Close(); err != nil {
 				return err
 			}
-			s.Log = serviceLogger(cmd)
 			defer logOwnExpiry(cmd, s.Log)()
 			ctx, stop := untilSignal(cmd)
 			defer stop()

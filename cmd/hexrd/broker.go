@@ -55,8 +55,9 @@ Each flag can also be set by an environment variable, such as HEXRD_MAX_SPARES f
   HEXR_BROKER=/run/hexrd-broker/broker.sock hexrd run --identity bot --proxy=only -- python agent.py`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			service := startService(cmd)
 			if strings.Contains(cmd.Flag("upstream-proxy").Value.String(), "@") {
-				serviceLogger(cmd).Warn("every user can read the login in --upstream-proxy: set " + egress.URLEnv + " instead")
+				service.Logger().Warn("every user can read the login in --upstream-proxy: set " + egress.URLEnv + " instead")
 			}
 			egress.ReadShell().Restore()
 			if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
@@ -65,7 +66,7 @@ Each flag can also be set by an environment variable, such as HEXRD_MAX_SPARES f
 			if check, _ := cmd.Flags().GetBool("check"); check {
 				return checkBroker(cmd.Context(), cmd.Flag("listen").Value.String())
 			}
-			return runBroker(cmd)
+			return runBroker(cmd, service)
 		},
 	}
 	f := cmd.Flags()
@@ -89,15 +90,16 @@ func checkBroker(ctx context.Context, address string) error {
 	return conn.Close()
 }
 
-func runBroker(cmd *cobra.Command) error {
+func runBroker(cmd *cobra.Command, service *process.Service) error {
 	if err := process.Protect(); err != nil {
 		return fmt.Errorf("protect the process: %w", err)
 	}
-	log := serviceLogger(cmd)
+	log := service.Logger()
 	quiet.Process(log)
-	process.HandleCrashSignals(os.Stderr)
+	process.HandleCrashSignals(service.Queue)
 	ctx, stop := untilSignal(cmd)
 	defer stop()
+	ctx = quiet.WithLog(ctx, log)
 	route, err := upstream.FromFlags(cmd.Flags())
 	if err != nil {
 		return exit.WrongUsage(err)

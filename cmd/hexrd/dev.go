@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 func newDevCommand() *cobra.Command {
@@ -80,8 +81,11 @@ Press Ctrl-C to stop.
 `
 
 func runDev(cmd *cobra.Command, cfg dev.Config) error {
+	service := startService(cmd)
+	service.UseText()
 	ctx, stop := untilSignal(cmd)
 	defer stop()
+	ctx = quiet.WithLog(ctx, service.Logger())
 	out := cmd.OutOrStdout()
 	fronts := lasting.NewServer(ctx, caller.Absolute(cfg.Dir))
 	defer fronts.Close()

@@ -23,6 +23,7 @@ program. The files survive a restart of the sidecar.`,
 		Example: `  hexrd files /run/secrets/openai=api-keys/openai`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			startService(cmd).UseText()
 			files, err := program.ParseFiles(args)
 			if err != nil {
 				return err

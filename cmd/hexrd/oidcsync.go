@@ -16,7 +16,7 @@ import (
 func newOIDCSyncCommand() *cobra.Command {
 	var cfg keysync.Config
 	var once bool
-	every := schedule{time.Minute}
+	every := schedule{every: time.Minute}
 	cmd := &cobra.Command{
 		Use: "sync", Short: "Keep the issuers' signing keys current", Args: cobra.NoArgs,
 		Long: `Fetch each issuer's signing keys over HTTPS and store them in the cluster, every minute until SIGTERM.
@@ -28,7 +28,8 @@ spiffe://TRUST-DOMAIN/hexr/keysync/NAME. Protect that certificate: its holder ca
 			if cfg.CAs, err = upstream.ExtraCAs(cmd.Flags(), "issuer-ca"); err != nil {
 				return exit.WrongUsage(err)
 			}
-			if _, err := clientConfig(cmd); err != nil { // no retry would help
+			every.check = func() error {
+				_, err := clientConfig(cmd)
 				return err
 			}
 			if once {

@@ -29,11 +29,12 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	cmd.SetIn(stdin)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
+	defer closeService(cmd)
 	err := errPastedShare
 	if !seal.MentionsShare(strings.Join(args, " ")) { // other errors would print it
 		err = cmd.ExecuteContext(ctx)
 	}
-	return exit.Report(stderr, err)
+	return exit.Report(cmd.ErrOrStderr(), err)
 }
 
 // newRootCommand returns the tree of commands. For the arguments of `hexrd run` it leaves out the others, which would delay the program.

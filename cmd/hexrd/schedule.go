@@ -12,7 +12,10 @@ import (
 )
 
 // schedule is how often a command does its work: once, or with --every until SIGTERM.
-type schedule struct{ every time.Duration }
+type schedule struct {
+	every time.Duration
+	check func() error // if set, it runs before the first repetition, and finds mistakes that no retry would fix
+}
 
 func (s *schedule) add(cmd *cobra.Command) {
 	cmd.Flags().Var(durationFlag{&s.every}, "every", "repeat until SIGTERM, at each multiple of this interval: 10m runs at :00, :10, ...")
@@ -26,14 +29,18 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 	if s.every != 0 && s.every < time.Second {
 		return exit.Usagef("--every must be at least 1s")
 	}
-	out := outputOf(cmd)
 	if s.every == 0 {
-		return work(ctx, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), out)
+		return work(ctx, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), outputOf(cmd))
 	}
-	log := serviceLogger(cmd)
+	log := startService(cmd).Logger()
+	if s.check != nil {
+		if err := s.check(); err != nil {
+			return err
+		}
+	}
 	defer logOwnExpiry(cmd, log)()
 	for {
-		if err := work(ctx, log, out); err != nil && ctx.Err() == nil {
+		if err := work(ctx, log, outputOf(cmd)); err != nil && ctx.Err() == nil {
 			log.Error(failed, "error", err)
 		}
 		if !sleep.For(ctx, time.Until(time.Now().Truncate(s.every).Add(s.every))) {

@@ -39,11 +39,15 @@ Each flag can also be set by an environment variable (HEXRD_DATA_DIR for --data-
 the --config YAML file (data_dir). Flags override the environment, which overrides the file.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			service := startService(cmd)
 			cfg, err := nodeConfig(cmd)
 			if err != nil {
 				return err
 			}
-			return runNode(cmd.Context(), cfg)
+			if cmd.Flag("log-format").Value.String() == "text" {
+				service.UseText()
+			}
+			return runNode(cmd.Context(), cfg, service)
 		},
 	}
 	addNodeFlags(cmd.Flags())
@@ -128,11 +132,6 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	return cfg, nil
 }
 
-// serviceLogger returns the logger for long-running commands that have no flags for logging.
-func serviceLogger(cmd *cobra.Command) *slog.Logger {
-	return slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil))
-}
-
 func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
@@ -149,14 +148,15 @@ func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 }
 
 // runNode runs a node until SIGTERM, SIGINT or a failure of its own.
-func runNode(ctx context.Context, cfg server.Config) error {
+func runNode(ctx context.Context, cfg server.Config, service *process.Service) error {
 	if err := process.Protect(); err != nil {
 		return fmt.Errorf("protect the process: %w", err)
 	}
 	stopTuning := process.TuneGC(ctx)
 	defer stopTuning()
 	quiet.Process(cfg.Logger)
-	process.HandleCrashSignals(os.Stderr)
+	process.HandleCrashSignals(service.Queue)
+	cfg.DroppedLogLines = service.Dropped
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	return server.Run(ctx, cfg)

@@ -96,7 +96,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	}))
 	ctl := &control{done: make(chan struct{}), server: &http.Server{
 		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: controlTimeout,
-		ErrorLog: quiet.HTTPServer(nil),
+		ErrorLog: quiet.HTTPServer(quiet.LogOf(ctx)),
 	}}
 	go func() {
 		defer close(ctl.done)

@@ -2,6 +2,7 @@ package quiet
 
 import (
 	"bytes"
+	"context"
 	"log"
 	"log/slog"
 	"os"
@@ -16,6 +17,19 @@ func HTTPServer(l *slog.Logger) *log.Logger {
 		l = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	return log.New(serverLog{l}, "", 0)
+}
+
+type logKey struct{}
+
+// WithLog returns a context that names the process's log, for servers whose configuration has no logger.
+func WithLog(ctx context.Context, l *slog.Logger) context.Context {
+	return context.WithValue(ctx, logKey{}, l)
+}
+
+// LogOf returns the logger that WithLog put into ctx, or nil.
+func LogOf(ctx context.Context) *slog.Logger {
+	l, _ := ctx.Value(logKey{}).(*slog.Logger)
+	return l
 }
 
 type serverLog struct{ log *slog.Logger }

@@ -1,10 +1,10 @@
 // Package process is what hexrd asks of the system for its own process: that nobody reads its memory, that it collects
-// garbage and wakes up no more often than it must, and that a crash tells nothing.
+// garbage and wakes up no more often than it must, that a crash tells nothing, and that a service outlasts its log's reader.
 package process
 
 import (
+	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"os/user"
@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/logqueue"
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
@@ -52,13 +53,15 @@ var fatalSignals = []os.Signal{
 
 // HandleCrashSignals answers those signals with the stacks alone, and ends the process.
 // A fault of the process itself stays the runtime's.
-func HandleCrashSignals(w io.Writer) {
+func HandleCrashSignals(log *logqueue.Queue) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, fatalSignals...)
 	go func() {
 		sig := (<-signals).(syscall.Signal)
-		_, _ = fmt.Fprintf(w, "hexrd: %s: the stacks of all goroutines, without their arguments:\n", sig)
-		_ = quiet.Goroutines(w)
+		var stacks bytes.Buffer // a single write, so that the queue drops no part of it
+		_ = quiet.Goroutines(&stacks)
+		_, _ = fmt.Fprintf(log, "hexrd: %s: the stacks of all goroutines, without their arguments:\n%s", sig, &stacks)
+		log.Flush()
 		os.Exit(128 + int(sig))
 	}()
 }
