@@ -66,7 +66,7 @@ func (c *catchUp) check(ctx context.Context) bool {
 	c.done.Store(c.store.WaitApplied(ctx, leader.Applied) == nil)
 	if !c.done.Load() && leader.CannotSendSnapshot && leader.Term != c.warnedIn {
 		c.warnedIn = leader.Term
-		c.log.Error("this node is behind, and the leader is too damaged to send a snapshot; "+letAnotherLead, "leader", leader.ID)
+		c.log.Error("this node is behind, and the leader is too damaged to send a snapshot; if no other voter takes over, "+seeDamagedNode, "leader", leader.ID)
 	}
 	return c.done.Load()
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -43,6 +44,8 @@ func (n *Node) Integrity() Integrity {
 // findings remembers which of this node's files are damaged. Safe for concurrent use.
 type findings struct {
 	log *slog.Logger
+	// refusedSnapshotIn is the last term in which unreadable rows kept this node from sending a snapshot.
+	refusedSnapshotIn atomic.Uint64
 
 	mu         sync.Mutex
 	lastSeen   map[string]time.Time // by file
@@ -78,6 +81,12 @@ func (f *findings) noteUnreadable() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.unreadable = true
+}
+
+func (f *findings) hasUnreadableRows() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.unreadable
 }
 
 func (f *findings) report() Integrity {

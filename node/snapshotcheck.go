@@ -40,14 +40,18 @@ func (n *Node) verifyOutgoing(ctx context.Context, dir string) error {
 	return err
 }
 
-// checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help.
+// checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help. If it cannot,
+// giveWay looks for another leader.
 func (n *Node) checkBeforeSending(id string) error {
+	term := n.Status().Term
 	err := n.verifyOutgoing(n.tasks.Context(), n.snapshots.content(id))
 	switch {
 	case err == nil, uncached.Inconclusive(err):
 		return err
 	case errors.Is(err, errUnreadable):
-		n.cfg.Logger.Error("a follower needs a snapshot, but this node is damaged; "+letAnotherLead, "error", err)
+		n.findings.refusedSnapshotIn.Store(term)
+		n.cfg.Logger.Error("a follower needs a snapshot, but this node is damaged, so it will hand over if another voter can send one; "+
+			seeDamagedNode, "error", err)
 	default:
 		n.cfg.Logger.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
 		n.tasks.Go(n.replaceSnapshot)

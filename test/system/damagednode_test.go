@@ -220,15 +220,15 @@ func TestSnapshotWithABadBlock(t *testing.T) {
 	}
 }
 
+// TestSnapshotWithUnreadableRows: the leader hands over by itself, and the new node gets its successor's snapshot.
 func TestSnapshotWithUnreadableRows(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	r := leaderWith(t, testcluster.InColdRows)
-	leader, follower := r.said("n1"), r.said("n3")
+	leader := r.said("n1")
 	r.rejoin("n3")
-	r.logs(leader, "hexrd members transfer")
-	r.logs(follower, "hexrd members transfer")
-	r.lead("n2")
+	r.logs(leader, "too damaged to send one")
+	r.shows("leader +n2")
 	r.shows("voters +can lose 1 more of 3$")
 	if strings.Contains(leader(), "taking a new one") {
 		t.Error("the leader took a replacement snapshot")

@@ -21,6 +21,7 @@ const (
 type cluster struct {
 	nodes            []*node
 	leader           *node
+	newNode          node // no voter, so it can only need a snapshot
 	now              time.Duration
 	term             uint64
 	entry, committed uint64
@@ -36,6 +37,7 @@ type node struct {
 	disk            disktime.History
 	write           *write // in progress
 	stored, applied uint64
+	refusedIn       uint64 // see Facts.RefusedSnapshotIn
 
 	memory   Memory
 	before   Voter // its status one tick ago
@@ -51,6 +53,8 @@ type faults struct {
 	shortage                                           int
 	paused, storeHangs, portClosed, cutOff, catchingUp bool
 	newerTerm                                          bool
+	needsSnapshot                                      bool
+	unreadable, knowsUnreadable                        bool // its store has such rows
 }
 
 type write struct {
@@ -96,8 +100,13 @@ func (c *cluster) replicate() {
 	if c.leader.applied == c.entry && !c.leader.paused {
 		c.entry++
 	}
+	if c.newNode.needsSnapshot {
+		c.sendSnapshot(&c.newNode)
+	}
 	for _, n := range c.nodes {
-		if n.write == nil && n.stored < c.entry && !n.paused {
+		if n.needsSnapshot {
+			c.sendSnapshot(n)
+		} else if n.write == nil && n.stored < c.entry && !n.paused {
 			n.write = &write{c.entry, c.now, ms}
 			if n.nextWrite != nil {
 				n.write.took = n.nextWrite()
@@ -127,6 +136,18 @@ func (c *cluster) replicate() {
 			n.applied = min(n.stored, c.committed)
 		}
 	}
+}
+
+// sendSnapshot does what node/snapshotcheck.go does.
+func (c *cluster) sendSnapshot(to *node) {
+	if to.stored+uint64(Tick/step) >= c.entry { // it must first fall behind
+		return
+	}
+	if c.leader.unreadable {
+		c.leader.knowsUnreadable, c.leader.refusedIn = true, c.term
+		return
+	}
+	to.needsSnapshot = false
 }
 
 // tick does what node/giveway.go does.
@@ -175,6 +196,7 @@ func (c *cluster) facts(n *node) Facts {
 	f := Facts{
 		Self: c.status(n), Voters: len(c.nodes), StuckAfter: 3 * time.Second, Reached: !n.portClosed, UnreachedAfter: 11 * time.Second,
 		Survey: n.survey, Answers: n.answers, AskedAll: len(n.answers) == len(c.nodes)-1 || n.askedFor > askTimeout,
+		RefusedSnapshotIn: n.refusedIn,
 	}
 	if n.applied < c.entry {
 		f.Entry = c.entry
@@ -201,7 +223,7 @@ func (c *cluster) status(n *node) Voter {
 	v := Voter{
 		ID: n.id, Leads: n == c.leader, Term: c.term, LastIndex: n.stored, Applied: n.applied,
 		CatchingUp: n.catchingUp, CutOff: n.cutOff, Shortage: n.shortage, Disk: n.disk.Times(c.clock()), ReportsDelay: n.release == "",
-		Clock: c.clock().Add(n.clockOff),
+		Clock: c.clock().Add(n.clockOff), CannotSendSnapshot: n.knowsUnreadable,
 	}
 	if v.Leads { // it sends an entry while it writes it
 		v.LastIndex = c.entry

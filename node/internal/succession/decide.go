@@ -25,6 +25,8 @@ type Facts struct {
 	Reached        bool          // a follower has called since the last tick
 	UnreachedAfter time.Duration // how long no follower may call
 
+	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
+
 	MajorityShortage int      // a majority of the voters has at most this Voter.Shortage
 	Survey           []Answer // always there, but seconds old: enough to find a symptom, but not to choose a successor
 
@@ -47,12 +49,19 @@ type Decision struct {
 // Decide says whether a node should hand over now, and why. It takes the memory that it returned one Tick earlier.
 func Decide(m Memory, f Facts) (Memory, Decision) {
 	m.advance(f)
-	if !f.canBeReplaced() {
-		return m, Decision{}
+	why := None
+	if m.owesSnapshot(f) { // also with two voters, which is what three are while one is replaced
+		if to := snapshotSender(f); to != "" {
+			m.nextTry = m.now + retryAfter
+			return m, Decision{NoSnapshot, to}
+		}
+		why = NoSnapshot
 	}
-	why := m.sickness(f)
-	if why != None {
-		m.lastSick = m.now
+	if !f.canBeReplaced() {
+		return m, Decision{Why: why}
+	}
+	if sickness := m.sickness(f); sickness != None {
+		why, m.lastSick = sickness, m.now
 		if to := m.healthierVoter(f, why); to != "" {
 			m.triedIn, m.nextTry = f.Self.Term, m.now+retryAfter
 			return m, Decision{why, to}
@@ -102,4 +111,16 @@ func roomierVoter(f Facts) string {
 	}
 	roomier := where(f.Answers, func(a Answer) bool { return a.Shortage < f.Self.Shortage && !a.CatchingUp })
 	return bestOf(where(roomier, hasRightClock(f.Answers))).ID
+}
+
+// snapshotSender needs no healthy majority either. Leadership cannot circle, because a voter that has failed to send a snapshot says so
+// from then on, and because one that would hand back for its lack of space is left out.
+func snapshotSender(f Facts) string {
+	if !f.AskedAll {
+		return ""
+	}
+	able := where(f.Answers, func(a Answer) bool {
+		return matchesLeader(a) && !a.CannotSendSnapshot && a.Shortage <= f.MajorityShortage
+	})
+	return bestOf(where(able, hasRightClock(f.Answers))).ID
 }

@@ -52,7 +52,7 @@ type scenario struct {
 
 var reasons = map[Symptom]string{
 	StuckWrite: "a stuck write", StuckEntry: "a stuck entry", Unreached: "its port", SlowerDisk: "its slower disk", LowSpace: "its space",
-	None: "its stop", wrongClock: "its clock",
+	None: "its stop", wrongClock: "its clock", NoSnapshot: "its damage",
 }
 
 func newScenario(t *testing.T) *scenario {
@@ -98,6 +98,10 @@ func (s *scenario) apply(sentence string) {
 		s.transfersFail = true
 		return
 	}
+	if sentence == "A new node needs a snapshot" {
+		s.newNode.needsSnapshot = true
+		return
+	}
 	understood := false
 	for _, n := range s.nodes {
 		for pattern, change := range s.phrases(n) {
@@ -122,6 +126,9 @@ func (s *scenario) phrases(n *node) map[string]func([]string) {
 		` runs (0\.[78]\.0)`:        func(m []string) { n.release = m[0] },
 		` stops`:                    func([]string) { s.stop(n) },
 		` recovers`:                 func([]string) { n.faults = faults{} },
+		` needs a snapshot`:         set(&n.needsSnapshot),
+		` has unreadable rows`:      set(&n.unreadable),
+		` has failed a backup`:      func([]string) { n.unreadable, n.knowsUnreadable = true, true },
 		` is paused`:                set(&n.paused),
 		` is cut off`:               set(&n.cutOff),
 		` is catching up`:           set(&n.catchingUp),

@@ -11,9 +11,10 @@ const (
 	Unreached  Symptom = "no follower reaches this node; check its --advertise and the firewall"
 	SlowerDisk Symptom = "writes to the raft log are much slower than the followers'"
 	LowSpace   Symptom = "this node has less free disk space than other members"
+	NoSnapshot Symptom = "a follower needs a snapshot, but this node is too damaged to send one"
 )
 
-// sickness returns the leader's worst symptom other than LowSpace, unless that symptom must wait after a hand-over.
+// sickness returns the leader's worst symptom other than LowSpace and NoSnapshot, unless that symptom must wait after a hand-over.
 func (m *Memory) sickness(f Facts) Symptom {
 	stuck := m.stuckFor >= f.StuckAfter
 	switch {
@@ -34,4 +35,11 @@ func (m *Memory) sickness(f Facts) Symptom {
 // lacksSpace reports whether another leader would refuse fewer calls. Any leader refuses what a majority has no room for.
 func (m *Memory) lacksSpace(f Facts) bool {
 	return m.now >= m.nextTryIfFull && f.Self.Shortage > f.MajorityShortage
+}
+
+// owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send. Damage alone is no symptom: leaders make no
+// backups, so a damaged node must be able to lead while the only readable one is backed up.
+func (m *Memory) owesSnapshot(f Facts) bool {
+	refused := f.Self.CannotSendSnapshot && f.RefusedSnapshotIn == f.Self.Term
+	return f.Self.Leads && refused && m.now >= m.nextTry
 }

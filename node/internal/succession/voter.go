@@ -19,6 +19,8 @@ type Voter struct {
 	CutOff     bool   // it reaches no other voter
 	Shortage   int    // 0 while its disk has room for puts, and higher the fuller that disk is
 
+	CannotSendSnapshot bool // it has found unreadable rows in its store; false for nodes up to 0.8.0
+
 	Clock time.Time // what its clock showed
 
 	Disk         disktime.Times // zero for nodes up to 0.7.0
