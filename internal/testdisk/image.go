@@ -11,10 +11,15 @@ import (
 // It returns the file that holds the disk, and skips the test if this user cannot mount one.
 func MountImage(t testing.TB, dir, size string) (image string) {
 	t.Helper()
+	return mountImage(t, dir, size, "mkfs.ext4", "-q", "-m", "0", "-N", "4096", "-E", "lazy_journal_init=1")
+}
+
+func mountImage(t testing.TB, dir, size, mkfs string, options ...string) (image string) {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can mount a file system")
 	}
-	for _, tool := range []string{"mkfs.ext4", "mount", "umount", "fsfreeze"} {
+	for _, tool := range []string{mkfs, "mount", "umount", "fsfreeze"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("%s is not installed", tool)
 		}
@@ -24,7 +29,7 @@ func MountImage(t testing.TB, dir, size string) (image string) {
 	}
 	image = filepath.Join(t.TempDir(), "image")
 	Run(t, "truncate", "-s", size, image)
-	Run(t, "mkfs.ext4", "-q", "-m", "0", "-N", "4096", "-E", "lazy_journal_init=1", image)
+	Run(t, mkfs, append(options, image)...)
 	if out, err := command("mount", "-o", "loop", image, dir).CombinedOutput(); err != nil {
 		t.Skipf("a file system can't be mounted here: %s", out)
 	}

@@ -45,7 +45,9 @@ func read(ctx context.Context, name string, flag int, rate int64) ([]byte, error
 	}
 	content := make([]byte, 0, info.Size()+step)
 	for int64(len(content)) < info.Size() {
-		n, err := f.Read(content[len(content):][:step])
+		next := content[len(content):][:step]
+		clear(next) // maps its pages: btrfs silently reads through the cache into a buffer that nobody has touched
+		n, err := f.Read(next)
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {

@@ -2,8 +2,11 @@ package uncached
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +36,21 @@ func TestDamageBelowThePageCache(t *testing.T) {
 	}
 	if err := Compare(t.Context(), name); err == nil || Inconclusive(err) {
 		t.Errorf("the page cache no longer has the good copy: %v", err)
+	}
+}
+
+// TestDamageOnBtrfs: btrfs reads through the cache if the buffer's pages are not mapped, as after the runtime has returned them.
+func TestDamageOnBtrfs(t *testing.T) {
+	dir := t.TempDir()
+	image := testdisk.MountBtrfs(t, dir)
+	name := filepath.Join(dir, "file")
+	if err := durable.WriteFile(name, append(make([]byte, 16*step), "the end"...)); err != nil {
+		t.Fatal(err)
+	}
+	testdisk.BreakSector(t, image, name, 16*step)
+	debug.FreeOSMemory()
+	if _, err := ReadFile(t.Context(), name, Unlimited); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the read missed the damage: %v", err)
 	}
 }
 
