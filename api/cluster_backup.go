@@ -21,7 +21,9 @@ func (c *clusterService) Backup(_ *hexrv1.BackupRequest, stream grpc.ServerStrea
 		return err
 	}
 	st := c.replica.state()
-	if err := stream.Send(&hexrv1.BackupResponse{ClusterId: hex.EncodeToString(st.ClusterID[:]), Epoch: st.EpochName(), Time: timestamp(r.GetTime())}); err != nil {
+	if err := stream.Send(&hexrv1.BackupResponse{
+		ClusterId: hex.EncodeToString(st.ClusterID[:]), Epoch: st.EpochName(), Time: timestamp(r.GetTime()), Node: c.replica.NodeID(),
+	}); err != nil {
 		return err
 	}
 	return c.backend.Backup(ctx, backupWriter{c.replica, callOf(ctx), stream})

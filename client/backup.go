@@ -19,6 +19,7 @@ type Backup struct {
 	ClusterID string
 	Epoch     string    // of the cluster, as its status names it
 	Time      time.Time // everything that was stored before is in it
+	Node      string    // the ID of the node that makes the backup; empty if that runs 0.9.0 or earlier
 
 	stream grpc.ServerStreamingClient[hexrv1.BackupResponse]
 	cancel context.CancelFunc
@@ -43,7 +44,7 @@ func (c *Client) Backup(ctx context.Context) (*Backup, error) {
 			cancel()
 			return nil, err
 		}
-		b.ClusterID, b.Epoch, b.Time = first.GetClusterId(), first.GetEpoch(), first.GetTime().AsTime()
+		b.ClusterID, b.Epoch, b.Time, b.Node = first.GetClusterId(), first.GetEpoch(), first.GetTime().AsTime(), first.GetNode()
 		return b, nil
 	})
 }

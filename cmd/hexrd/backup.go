@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,8 @@ func newBackupCreateCommand() *cobra.Command {
 			if err := errors.Join(err, f.Close()); err != nil {
 				return err
 			}
-			return o.one(made, "%s: %d bytes, as of %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339))
+			return o.one(made, "%s: %d bytes, as of %s, made by %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339),
+				cmp.Or(made.Node, "a node of 0.9.0 or earlier"))
 		})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if isConfigured(cmd) {
@@ -59,7 +61,8 @@ func newBackupCreateCommand() *cobra.Command {
 		}
 		return exit.Usagef("no cluster is configured: set %s and %s, or back up the dev cluster with `hexrd dev backup FILE`", client.AddrEnv, client.SocketEnv)
 	}
-	cmd.Long = "Back up the running cluster now. Requires a backup or operator identity. If --to is a directory,\nthe backup is named after the current time, to the second.\n\n" + placesHelp
+	cmd.Long = "Back up the running cluster now. Requires a backup or operator identity. If --to is a directory,\nthe backup is named after the current time, to the second.\n\n" +
+		"The output names the node that made the backup. A leader with other members makes none, so\nthat node may not be the one at --addr.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "destination file, directory or bucket location")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd

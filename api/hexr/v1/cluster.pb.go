@@ -3275,6 +3275,7 @@ type BackupResponse struct {
 	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`                            // in the first one; the backup has everything that was stored before this time
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
 	Epoch         string                 `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"` // in the first one (see StatusResponse)
+	Node          string                 `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`   // in the first one: the node that makes the backup; empty from nodes up to 0.9.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3333,6 +3334,13 @@ func (x *BackupResponse) GetData() []byte {
 func (x *BackupResponse) GetEpoch() string {
 	if x != nil {
 		return x.Epoch
+	}
+	return ""
+}
+
+func (x *BackupResponse) GetNode() string {
+	if x != nil {
+		return x.Node
 	}
 	return ""
 }
@@ -3780,13 +3788,14 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\fR\trequestId\"5\n" +
 	"\x13ActivateKeyResponse\x12\x1e\n" +
 	"\x03key\x18\x01 \x01(\v2\f.hexr.v1.KeyR\x03key\"\x0f\n" +
-	"\rBackupRequest\"\x89\x01\n" +
+	"\rBackupRequest\"\x9d\x01\n" +
 	"\x0eBackupResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x14\n" +
-	"\x05epoch\x18\x04 \x01(\tR\x05epoch\"l\n" +
+	"\x05epoch\x18\x04 \x01(\tR\x05epoch\x12\x12\n" +
+	"\x04node\x18\x05 \x01(\tR\x04node\"l\n" +
 	"\x13BackupStoredRequest\x126\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\xbaH\x03\xc8\x01\x01R\x04time\x12\x1d\n" +
 	"\n" +

@@ -20,7 +20,8 @@ import (
 type Stored struct {
 	Name string    `json:"name"`
 	Size int64     `json:"size"`
-	Time time.Time `json:"time"` // everything that was written before is in it
+	Time time.Time `json:"time"`           // everything that was written before is in it
+	Node string    `json:"node,omitempty"` // that made it; nodes up to 0.9.0 do not say
 }
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
@@ -35,7 +36,7 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 		return Stored{}, err
 	}
 	defer func() { _ = b.Close() }()
-	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
+	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time, Node: b.Node}
 	stream := &countingReader{Reader: b}
 	switch s.Size, err = f.Upload(ctx, s.Name, line.Reader(stream, "backing up", 0)); {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
