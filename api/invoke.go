@@ -20,6 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/protofield"
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // dispatcher runs the calls of all transports. A transport first asks beginCall whether the caller is
@@ -201,6 +202,7 @@ func (d *dispatcher) validate(req proto.Message) error {
 }
 
 // logFailure logs an error that is no refusal, and replaces it by an INTERNAL that names this node, since the client chose the node.
+// A read of a damaged store becomes an UNAVAILABLE instead, so that clients try another node.
 // It returns other errors unchanged. Those include the errors of a connection, which any caller can cause by hanging up.
 func (d *dispatcher) logFailure(method string, err error) error {
 	if err == nil || refusalOf(err) != errInternal || errors.Is(err, errInternal) {
@@ -211,7 +213,14 @@ func (d *dispatcher) logFailure(method string, err error) error {
 		return err
 	}
 	d.failed.Do(func() { d.log.Error("request failed with an internal error", "method", method, "error", err) })
-	return errInternal.With("internal error: see the log of node " + d.replica.NodeID())
+	node := d.replica.NodeID()
+	switch {
+	case !errors.Is(err, fsm.ErrCorrupt):
+		return errInternal.With("internal error: see the log of node " + node)
+	case method == hexrv1.Cluster_Backup_FullMethodName: // its stream has begun, so no client retries it
+		return errInternal.With("node " + node + " is too damaged to make a backup: use another node, and see the log of node " + node)
+	}
+	return refusal.NotYet.With("node " + node + " has a damaged file, and cannot answer this request: try another node")
 }
 
 // logPanic logs where a handler panicked, but not the panic's value, which may hold a secret. The

@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -35,7 +37,9 @@ func (e eraser) erase(ctx context.Context) {
 	if !e.store.Erasable() {
 		return
 	}
-	if err := e.store.Erase(ctx); err != nil {
+	if err := e.store.Erase(ctx); errors.Is(err, fsm.ErrCorrupt) { // the snapshots must still lose what the store has lost
+		e.log.Warn("this node's files may keep destroyed values, because it is damaged; "+seeDamagedNode, "error", err)
+	} else if err != nil {
 		e.log.Warn("store compaction after a destroy failed; will retry", "error", err)
 		return
 	}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hexrdev/hexrd/store"
 )
 
 const (
@@ -18,8 +20,8 @@ const (
 
 // Integrity is what a node has learned about its own files since it started.
 type Integrity struct {
-	// Damaged names up to ten files in which the scrub, a backup or a snapshot found damage. A file stays here until a whole scrub
-	// has passed without finding it, and the live MANIFEST until a backup or a snapshot has copied it.
+	// Damaged names up to ten files in which a scrub, a read, a compaction, a backup or a snapshot found damage. A file stays here
+	// until a whole scrub has passed without finding it, and the live MANIFEST until a backup or a snapshot has copied it.
 	Damaged []string
 	// Scrubbed is when the last complete scrub began, or zero if there was none.
 	Scrubbed time.Time
@@ -34,8 +36,8 @@ type Integrity struct {
 func (n *Node) Integrity() Integrity {
 	i := n.findings.report()
 	i.SnapshotsFailing = n.snapshots.failures.Load() >= failingAfter
-	if n.store.ManifestIsDamaged() {
-		i.Damaged = slices.Insert(i.Damaged, 0, "MANIFEST")
+	if n.store.ManifestIsDamaged() && !slices.Contains(i.Damaged, store.Manifest) {
+		i.Damaged = slices.Insert(i.Damaged, 0, store.Manifest)
 	}
 	i.Damaged = i.Damaged[:min(len(i.Damaged), maxNamedFiles)]
 	return i
@@ -64,7 +66,7 @@ func (f *findings) add(file string, cause error) {
 	f.lastSeen[file] = time.Now()
 	f.mu.Unlock()
 	if !known {
-		f.log.Error("this node has a damaged file, and may exit when it needs it; replace this node's disk before any other: "+seeDamagedNode, "file", file, "error", cause)
+		f.log.Error("this node has a damaged file, and exits if a log entry needs it; replace this node's disk before any other: "+seeDamagedNode, "file", file, "error", cause)
 	}
 }
 

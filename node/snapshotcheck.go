@@ -7,13 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/uncached"
 	"github.com/hexrdev/hexrd/store"
 )
 
 // errUnreadable means that no new checkpoint can help, because it would link the same damaged table. It would also flush the store, and
-// a few flushes start the compaction that stops the node.
-var errUnreadable = errors.New("this node's store has unreadable rows")
+// a store whose compactions fail has room for a limited number of flushes.
+var errUnreadable = fmt.Errorf("%w, and cannot be copied", fsm.ErrCorrupt)
 
 // verifyOutgoing reads all of a checkpoint before it leaves as a snapshot or a backup, and records the store's damaged tables. It
 // passes if all live rows are readable, since the receiver repairs the rest.

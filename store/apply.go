@@ -74,6 +74,9 @@ func (s *Store) applyEntry(index, term uint64, data []byte, capture bool) ([]*fs
 func (s *Store) commit(w *writer, st *fsm.State) error {
 	w.Set(tableHeader, nil, &storepb.Header{Format: storeFormat + st.Level, ClusterId: st.ClusterID[:], Range: s.auditLog.tree.Hashes()})
 	w.noteErased(st.Index)
+	if err := s.awaitLevel0(); err != nil {
+		return err
+	}
 	if err := w.commit(s.db); err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (b *blocks) holds(index uint64) bool {
 // seek reads the last block that begins at or before the index.
 func (b *blocks) seek(index uint64) error {
 	if !b.it.SeekLT(fullKey(tableRows, rowKey(index+1))) {
-		return b.it.Error()
+		return scanned(b.it.Error())
 	}
 	var block storepb.RowBlock
 	if err := b.r.rowAt(b.it, &block); err != nil {

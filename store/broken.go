@@ -4,11 +4,9 @@ import (
 	"errors"
 	"sync"
 	"syscall"
-
-	"github.com/hexrdev/hexrd/fsm"
 )
 
-// broken signals that the database can't write, or can't read one of its files. Pebble would retry for ever, so without this signal a
+// broken signals that the database can't write. Pebble would retry for ever, so without this signal a
 // caller of flush would never return.
 type broken struct {
 	done chan struct{}
@@ -25,11 +23,11 @@ func (b *broken) isSet() bool {
 	}
 }
 
-// noteError receives Pebble's background errors and reports of damaged tables. An error of the operating system means that nothing
-// becomes durable any more. That, or corruption, marks the store as broken. Other errors are only logged.
+// noteError receives Pebble's background errors, except for bad blocks. An error of the operating system means that nothing becomes
+// durable any more, and marks the store as broken. Other errors are only logged.
 func (s *Store) noteError(err error) {
 	var errno syscall.Errno
-	if !errors.As(err, &errno) && !errors.Is(err, fsm.ErrCorrupt) {
+	if !errors.As(err, &errno) {
 		s.log.Error("the store's database reported an error; check the disk")
 		return
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/uncached"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store/storepb"
 )
@@ -39,8 +41,10 @@ func (s *Store) Checkpoint(dir string) error {
 	if err == nil {
 		err = VerifyManifest(dir)
 	}
-	if _, fromSystem := errors.AsType[syscall.Errno](err); fromSystem { // such as a full disk
-		return fmt.Errorf("checkpoint: %w", err)
+	if _, fromSystem := errors.AsType[syscall.Errno](err); fromSystem {
+		if cause := s.readManifest(context.Background(), uncached.Unlimited); cause == nil || uncached.Inconclusive(cause) {
+			return fmt.Errorf("checkpoint: %w", err) // such as a full disk
+		}
 	}
 	s.badManifest.Store(err != nil)
 	if err != nil {
@@ -49,7 +53,7 @@ func (s *Store) Checkpoint(dir string) error {
 	return nil
 }
 
-// ManifestIsDamaged reports whether the last Checkpoint found that. Only a checkpoint and the next Open read the live manifest.
+// ManifestIsDamaged reports whether the last Checkpoint found that. Only a checkpoint and the next Open check the live manifest's content.
 func (s *Store) ManifestIsDamaged() bool { return s.badManifest.Load() }
 
 // Inspect says where the store in a checkpoint's directory stands, and that it

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
+	"math"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -31,16 +31,19 @@ const (
 	filterBits   = 10
 )
 
-// openPebble opens a database directory, read-only if failed is nil. Pebble's write-ahead log is off, since the raft log serves as
+// openPebble opens a database directory, read-only if b is nil. Pebble's write-ahead log is off, since the raft log serves as
 // one. A crash leaves a prefix of the batches.
-func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*pebble.DB, error) {
+func openPebble(dir string, size int64, log *slog.Logger, b *background) (*pebble.DB, error) {
 	cache := pebble.NewCache(blockCache)
 	defer cache.Unref()
-	options := pebbleOptions(size, log, failed)
+	options := pebbleOptions(size, log, b)
 	options.Cache = cache
 	db, err := pebble.Open(dir, options)
 	if err == nil {
 		return db, nil
+	}
+	if b != nil {
+		b.scheduler.Unregister() // a failed Open does not
 	}
 	var errno syscall.Errno                                // the file system's: full, locked, not permitted
 	if errors.As(err, &errno) && errno != syscall.ENOENT { // a missing file is damage
@@ -49,8 +52,8 @@ func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*
 	return nil, fmt.Errorf("%w: open: %w", fsm.ErrCorrupt, err)
 }
 
-func pebbleOptions(size int64, log *slog.Logger, failed func(error)) *pebble.Options {
-	readOnly := failed == nil
+func pebbleOptions(size int64, log *slog.Logger, b *background) *pebble.Options {
+	readOnly := b == nil
 	options := &pebble.Options{
 		L0CompactionThreshold: level0Tables, TargetFileSizes: [7]int64{size, size, size, size, size, size, size}, LBaseMaxBytes: 8 * size,
 		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebbleFormat, MemTableSize: memTableSize,
@@ -58,17 +61,14 @@ func pebbleOptions(size int64, log *slog.Logger, failed func(error)) *pebble.Opt
 			Log: log, Message: "the store's database reported a failure; check the disk",
 			Info: quiet.Never, Warn: slog.LevelWarn, Error: slog.LevelError,
 		},
-		ReadOnly: readOnly, ErrorIfNotExists: readOnly, EventListener: &pebble.EventListener{
-			BackgroundError: failed,
-			DataCorruption: func(info pebble.DataCorruptionInfo) { // Pebble's own would panic
-				if !readOnly {
-					failed(fmt.Errorf("%w: %s can't be read", fsm.ErrCorrupt, filepath.Base(info.Path)))
-				}
-			},
-		},
+		ReadOnly: readOnly, ErrorIfNotExists: readOnly,
+		L0StopWritesThreshold: math.MaxInt32, // see awaitLevel0
 	}
 	if readOnly {
 		options.FS = unlockedFiles{vfs.Default}
+		options.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // Pebble's own would panic
+	} else {
+		options.EventListener, options.Experimental.CompactionScheduler = b.listener(), b.scheduler
 	}
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)

@@ -57,6 +57,9 @@ func (r reader) raw(key []byte) ([]byte, error) {
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	}
+	if pebble.IsCorruptionError(err) {
+		return nil, damaged(err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: read: %w", fsm.ErrCorrupt, err)
 	}
@@ -110,8 +113,8 @@ func (r reader) scan(o *pebble.IterOptions, see func(*pebble.Iterator) (more boo
 
 // scanned is the error of an iterator.
 func scanned(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || pebble.IsCorruptionError(err) {
+		return damaged(err)
 	}
 	return fmt.Errorf("%w: scan: %w", fsm.ErrCorrupt, err)
 }

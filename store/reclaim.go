@@ -64,24 +64,22 @@ func (s *Store) Flush() error {
 // free bytes, because a compaction that fills the disk stops the store.
 func (s *Store) CompactRemoved(ctx context.Context, free uint64) error {
 	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.db == nil {
-		return ErrClosed
-	}
-	first := s.State().RemovedRows
-	size := tableBytes(s.db) // first: a file that Pebble deletes meanwhile then counts as kept
-	removed, err := removedBytes(s.db, first)
-	if err != nil {
+	o, first := s.opened(), s.State().RemovedRows
+	s.mu.RUnlock()
+	var size, removed uint64
+	if err := o.use(func() (err error) {
+		size = tableBytes(o.db) // first: a file that Pebble deletes meanwhile then counts as kept
+		removed, err = removedBytes(o.db, first)
+		return err
+	}); err != nil {
 		return err
 	}
 	// At worst, all other rows are copied from level to level. Two copies then exist, besides the one that snapshots link to.
 	if kept := size - min(size, removed); 2*kept > free {
 		return nil
 	}
-	for _, r := range removedRanges(first) {
-		if err := s.db.Compact(ctx, r.Start, r.End, false); err != nil {
-			return fmt.Errorf("compact removed audit rows: %w", err)
-		}
+	if err := o.compactEach(ctx, removedRanges(first)); err != nil {
+		return fmt.Errorf("compact removed audit rows: %w", err)
 	}
 	return nil
 }

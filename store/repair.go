@@ -59,8 +59,8 @@ func rewrite(ctx context.Context, dir string) (err error) {
 
 // copyRows fills a new database in work, and makes a checkpoint of it in work's nextDir.
 func copyRows(ctx context.Context, from *pebble.DB, work string) (err error) {
-	to := &Store{log: slog.New(slog.DiscardHandler), broken: broken{done: make(chan struct{})}}
-	if to.db, err = openPebble(filepath.Join(work, dbDir), tableSize, to.log, to.noteError); err != nil {
+	to := &Store{cfg: Config{Dir: work}, log: slog.New(slog.DiscardHandler), broken: broken{done: make(chan struct{})}}
+	if to.db, err = openPebble(filepath.Join(work, dbDir), tableSize, to.log, to.newBackground()); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.db.Close()) }()

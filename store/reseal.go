@@ -120,6 +120,9 @@ func (s *Store) resealFrom(row *storepb.Reseal, active uint32) (done bool, err e
 	if err := s.stageReseal(batch, row); err != nil {
 		return false, err
 	}
+	if err := s.awaitLevel0(); err != nil {
+		return false, err
+	}
 	if err := s.db.Apply(batch, pebble.NoSync); err != nil {
 		return false, fmt.Errorf("write store: %w", err)
 	}

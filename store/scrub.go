@@ -11,12 +11,17 @@ import (
 )
 
 // Scrub checks every block of the tables that are live now, as the disk has them, at no more than rate bytes a second. It calls found
-// with the file name of each damaged one. It holds no lock and pins no table while it reads, and never marks the store as broken.
+// with the file name of each damaged one, and with Manifest if that cannot be read. It holds no lock and pins no table while it reads.
 // An error means that it did not check all tables.
 func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string, cause error)) error {
 	db, tables, err := s.liveTables()
 	if err != nil {
 		return err
+	}
+	if cause := s.readManifest(ctx, rate); uncached.Inconclusive(cause) {
+		return cause
+	} else if current, _, _ := s.liveTables(); cause != nil && current == db {
+		found(Manifest, cause)
 	}
 	for _, table := range tables {
 		content, cause := uncached.ReadFile(ctx, filepath.Join(s.cfg.Dir, dbDir, table), rate)
@@ -38,6 +43,7 @@ func (s *Store) Scrub(ctx context.Context, rate int64, found func(table string, 
 			found(table, cause)
 		}
 	}
+	s.eraseFrom.Store(0)
 	return nil
 }
 

@@ -34,8 +34,11 @@ type Config struct {
 	Dir    string        // made when it does not exist
 	Keys   *seal.Keyring // of the cluster
 	Logger *slog.Logger  // nil: no log
-	// Failed, if not nil, is called at most once, when the database can't be written or read any more: the disk is full or broken.
+	// Failed, if not nil, is called at most once, when the database can't be written any more: the disk is full or broken.
 	Failed func(error)
+	// Damaged, if not nil, is called whenever a read or a compaction meets a bad block. Only that read or compaction fails, so the store
+	// continues until Apply needs the block. It must not block, or call the store.
+	Damaged func(table string, cause error)
 
 	tables int64 // what tableSize is in a test with little data; 0: the same
 }
@@ -54,15 +57,17 @@ type Store struct {
 	failed error      // why nothing can change any more; set where db is nil
 	reseal resealing  // of db
 
-	mu       sync.RWMutex // readers hold it while they use db and auditLog; Restore and Close hold both
-	db       *pebble.DB   // nil: closed
-	auditLog *auditLog
+	mu         sync.RWMutex // readers hold it while they use db and auditLog; Restore and Close hold both
+	db         *pebble.DB   // nil: closed
+	auditLog   *auditLog
+	background *background // of db
 
 	applied, rowsAdded, changed broadcast.Signal
 	watchers                    watchers
 	closed                      chan struct{}
 	broken                      broken
-	badManifest                 atomic.Bool // of db
+	badManifest                 atomic.Bool   // of db
+	eraseFrom                   atomic.Uint64 // of db: Erase skips what entries before this one destroyed, because bad blocks kept it from that
 }
 
 // Open opens the store of the keyring's cluster; an empty directory gives an
@@ -91,7 +96,8 @@ func (s *Store) load() (err error) {
 		return fmt.Errorf("replace the store: %w", err)
 	}
 	defer func() { err = damaged(err) }()
-	db, err := openPebble(filepath.Join(s.cfg.Dir, dbDir), s.cfg.tables, s.log, s.noteError)
+	s.background = s.newBackground()
+	db, err := openPebble(filepath.Join(s.cfg.Dir, dbDir), s.cfg.tables, s.log, s.background)
 	if err != nil {
 		return err
 	}
@@ -110,6 +116,7 @@ func (s *Store) load() (err error) {
 	}
 	s.db, s.auditLog, s.cache, s.reseal = db, auditLog, newCache(requests), resealing{}
 	s.badManifest.Store(false)
+	s.eraseFrom.Store(0)
 	s.state.Store(st)
 	return nil
 }

@@ -27,12 +27,16 @@ type TableError struct {
 	// Repairable means that all live rows are readable: the bad blocks hold only filters or deleted ranges. A compaction may still
 	// read them, so no store may run on these tables.
 	Repairable bool
+
+	readFailed bool // the disk refuses to read a part of a table, so the table cannot be copied, whatever that part holds
 }
 
 func (e *TableError) Error() string {
 	rows := "some live rows are unreadable"
 	if e.Repairable {
 		rows = "all live rows are readable"
+	} else if e.readFailed {
+		rows = "the disk cannot read a table, so no backup or snapshot can copy it"
 	}
 	return fmt.Sprintf("%v: bad blocks in %s; %s", fsm.ErrCorrupt, strings.Join(e.Tables, ", "), rows)
 }
@@ -43,24 +47,28 @@ func (e *TableError) Unwrap() error { return fsm.ErrCorrupt }
 // and a *TableError if only tables have it.
 func Verify(ctx context.Context, dir string, keys *seal.Keyring) error {
 	err := readCheckpoint(dir, func(db *pebble.DB, tables []string) error {
-		var bad []string
+		bad := &TableError{}
 		for _, table := range tables {
 			content, err := os.ReadFile(filepath.Join(dir, table))
 			if err = errors.Join(err, ctx.Err()); uncached.Inconclusive(err) {
 				return err
 			}
 			if err != nil || checkBlocks(content) != nil {
-				bad = append(bad, table)
+				bad.Tables, bad.readFailed = append(bad.Tables, table), bad.readFailed || err != nil
 			}
 		}
-		if len(bad) == 0 {
+		if len(bad.Tables) == 0 {
 			return nil
+		}
+		if bad.readFailed {
+			return bad
 		}
 		err := eachLiveRow(ctx, db, func(_, _ []byte) error { return nil })
 		if uncached.Inconclusive(err) {
 			return err
 		}
-		return &TableError{Tables: bad, Repairable: err == nil}
+		bad.Repairable = err == nil
+		return bad
 	})
 	if err == nil {
 		_, err = Inspect(dir, keys)

@@ -74,7 +74,7 @@ func TestOnlyPlainTables(t *testing.T) {
 			t.Errorf("table %s (virtual: %t): %s", table.FileNum, table.Virtual, p)
 		}
 	}
-	o := pebbleOptions(tableSize, b.store.log, b.store.noteError)
+	o := pebbleOptions(tableSize, b.store.log, b.store.newBackground())
 	o.EnsureDefaults()
 	excises := o.Experimental.EnableDeleteOnlyCompactionExcises != nil && o.Experimental.EnableDeleteOnlyCompactionExcises()
 	if excises || o.Experimental.ValueSeparationPolicy().Enabled {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -40,4 +41,33 @@ func TestBadBlockOfAReleasedLeader(t *testing.T) {
 	load.c = clusterOf(leader, follower)
 	load.c.lead(follower)
 	load.verify()
+}
+
+// TestReleasedClientsLeaveADamagedNode: a list that meets a bad block on n1 must succeed on n2.
+func TestReleasedClientsLeaveADamagedNode(t *testing.T) {
+	t.Parallel()
+	c, nodes := startReleased(t, 2)
+	damaged, bot := nodes[0], agent("acme", "bot/main")
+	_, err := c.client(bot).Put(t.Context(), "listed", []byte("v"), client.PutOptions{})
+	check(t, err)
+	clusterOf(damaged).run(released(t), bot, "list") // waits until n1 has applied the put
+	damaged.Stop()
+	testcluster.DamageStore(t, filepath.Join(damaged.dir, "data"), testcluster.InDirectory)
+	env := []string{
+		client.AddrEnv + "=" + strings.Join(c.addrs, ","), client.SocketEnv + "=" + c.socket(bot),
+		"PYTHONPATH=" + filepath.Join(releasedTree(t), "sdk/python/src"),
+	}
+	for _, list := range [][]string{
+		{released(t), "list"},
+		{variable(t, "HEXRD_PYTHON"), "-c", "from hexr import vault; print(*vault.list())"},
+	} {
+		damaged.start(current(t))
+		damaged.await("a list to begin at n1", func() bool { // a client begins at a random address
+			if out := run(t, env, list[0], list[1:]...); !strings.Contains(out, "listed") {
+				t.Fatalf("%s listed %q", list[0], out)
+			}
+			return strings.Contains(damaged.output(), "request failed")
+		})
+		damaged.Stop()
+	}
 }

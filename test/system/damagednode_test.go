@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testdisk"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -28,7 +29,7 @@ func (r rotting) lead(id string) {
 func (r rotting) backUp(id string) (file, verified string) {
 	r.t.Helper()
 	file = filepath.Join(r.t.TempDir(), "backup")
-	r.cli.run(onCall, 0, "backup", "create", "--addr", memberAddress(r.t, r.c, id), "--to", file)
+	r.cli.says(onCall, 0, "made by "+id, "backup", "create", "--addr", memberAddress(r.t, r.c, id), "--to", file)
 	return file, r.cli.run(onCall, 0, "backup", "verify", file, "--shares", r.shares).stdout
 }
 
@@ -81,7 +82,7 @@ func (r rotting) replaceInTurn(ids ...string) {
 	agree(r.t, r.c)
 }
 
-// TestDamagedLeaderIsFoundInTime: if the operator replaced n3 instead, n1's next compaction would end the quorum.
+// TestDamagedLeaderIsFoundInTime: if the operator replaced n3 instead, an entry that needs n1's bad block would end the quorum.
 func TestDamagedLeaderIsFoundInTime(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
@@ -113,41 +114,84 @@ func TestRemovingAnotherVoterWarns(t *testing.T) {
 	r.cli.says(onCall, 0, "warning: n1 is damaged, and if it exits while n2", "leave", "--admin-socket", r.admin("n2"))
 }
 
+// TestTwoDamagedNodes: each change of the members flushes the stores, so n3's compactions meet its bad block while n2 rejoins. If n3
+// exited then, the quorum would be lost, and the agents' calls would fail.
 func TestTwoDamagedNodes(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
-	prepare := func(t *testing.T, where testcluster.Damage) rotting {
-		t.Parallel()
-		r := startRotting(t, 3, scrubOften)
-		for _, id := range []string{"n2", "n3"} {
-			r.damage(id, where)
-			r.shows(id + " .* damaged$")
-		}
-		r.shows("n1 .* clean as of")
-		r.lead("n2")
-		r.backUp("n1")
-		r.lead("n1")
-		r.put("after the backup")
-		return r
+	for name, where := range map[string]testcluster.Damage{"old tables": testcluster.AmongValues, "new tables": testcluster.AmongNewValues} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := startRotting(t, 3, scrubOften)
+			for _, id := range []string{"n2", "n3"} {
+				r.damage(id, where)
+				r.shows(id + " .* damaged$")
+			}
+			agents := startLoad(t, r.c, 8)
+			r.shows("n1 .* clean as of")
+			r.lead("n2")
+			r.backUp("n1")
+			r.lead("n1")
+			for _, id := range []string{"n2", "n3"} {
+				if !r.running("n2") || !r.running("n3") {
+					t.Fatalf("a node exited before the turn of %s", id)
+				}
+				r.rejoin(id)
+				r.shows(id + " .* voter +follower .* clean as of")
+			}
+			r.shows("voters +can lose 1 more of 3$")
+			if agents.stop() == 0 {
+				t.Error("no put was acknowledged")
+			}
+			agree(t, r.c)
+		})
 	}
-	t.Run("both keep running", func(t *testing.T) {
-		r := prepare(t, testcluster.InColdRows)
-		r.replaceInTurn("n2", "n3")
-		r.reads("after the backup")
+}
+
+// TestReadMeetsABadBlock: the list fails only on n1, and tells that node of its damage. A new secret is an entry that needs the row.
+func TestReadMeetsABadBlock(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	r := startRotting(t, 3, scrubNever)
+	table := r.damage("n1", testcluster.InDirectory)
+	n1, n2, said := memberAddress(t, r.c, "n1"), memberAddress(t, r.c, "n2"), r.said("n1")
+	testcluster.Until(t, "a list to begin at n1", func() bool { // a client begins at a random address
+		r.cli.says("acme/bot", 0, "k", "list", "--addr", n1+","+n2)
+		return strings.Contains(said(), "this node has a damaged file")
 	})
-	t.Run("the second exits", func(t *testing.T) { // each change of the members flushes its store
-		r := prepare(t, testcluster.AmongValues)
-		r.rejoin("n2")
-		testcluster.Until(t, "n3 to exit", func() bool { return !r.running("n3") })
-		r.stop("n1", "n2")
-		if out, err := recoverN1(t, r.c, "--yes"); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		startNodes(t, r.c, "n1")
-		r.shows("leader +n1")
-		r.replaceInTurn("n2", "n3")
-		r.reads("after the backup")
-	})
+	r.shows("WARNING +n1 is damaged \\(" + table + "\\)")
+	if got, err := r.c.Client("acme/bot", n1).Get(t.Context(), "k"); err != nil || got.Text() != "first" || !r.running("n1") {
+		t.Fatalf("n1 no longer serves: %v", err)
+	}
+
+	_, err := r.bot.Put(t.Context(), "another", []byte("v"), client.PutOptions{})
+	r.must(err)
+	testcluster.Until(t, "n1 to exit", func() bool { return !r.running("n1") })
+	r.logs(said, "move the data directory away")
+	r.reads("first")
+}
+
+// TestDestroyOnADamagedNode: the erasure cannot compact the value's table, but must still replace the snapshot.
+func TestDestroyOnADamagedNode(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	r := startRotting(t, 1, scrubNever)
+	r.damage("n1", testcluster.AmongValues)
+	said, before := r.said("n1"), r.newest("snapshots/*[0-9]")
+	r.cli.run("acme/bot", 0, "destroy", "k", "--version", "1")
+	r.logs(said, "may keep destroyed values")
+	testcluster.Until(t, "a snapshot", func() bool { return r.newest("snapshots/*[0-9]") != before })
+	r.shows("WARNING +n1 is damaged .* may keep destroyed values")
+	r.put("second")
+}
+
+// TestBackupNamesItsNode: a leader makes no backup, so the client turns to another node.
+func TestBackupNamesItsNode(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	r := startRotting(t, 2, scrubNever)
+	r.lead("n1")
+	r.cli.says(onCall, 0, "made by n2", "backup", "create", "--addr", memberAddress(t, r.c, "n1"), "--to", t.TempDir()+"/")
 }
 
 // TestAllNodesDamaged: the scrub names all three while they still serve. Only n1 can read all live rows, so its backup is restored.
@@ -161,8 +205,8 @@ func TestAllNodesDamaged(t *testing.T) {
 	}
 	r.lead("n3")
 	r.reads("first")
-	for range 8 { // if each attempt flushed the store, a compaction would stop n2
-		r.cli.says(onCall, exitFailed, "see the log of node n2", "backup", "create", "--addr", memberAddress(t, r.c, "n2"), "--to", t.TempDir()+"/")
+	for range 2 { // the second attempt is refused without a checkpoint
+		r.cli.says(onCall, exitFailed, "n2 is too damaged to make a backup", "backup", "create", "--addr", memberAddress(t, r.c, "n2"), "--to", t.TempDir()+"/")
 	}
 	file, _ := r.backUp("n1")
 	r.stop("n1", "n2", "n3")

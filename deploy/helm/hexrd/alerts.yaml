@@ -135,7 +135,7 @@ groups:
         expr: hexrd_damaged == 1
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has a damaged file, and may exit at any time."
+          summary: "{{ $labels.instance }} has a damaged file. It may keep destroyed values, and exits if a get or a write needs a damaged row."
           description: Replace its disk before you change any other node. See "A node is damaged" in docs/disaster-recovery.md.
 
       - alert: HexrdSnapshotsFail

@@ -27,7 +27,8 @@ func damageProblems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) (found 
 
 func damageOf(node string, i integrity) (found []string) {
 	if files := i.GetDamagedFiles(); len(files) > 0 {
-		found = append(found, node+" is damaged ("+strings.Join(files, ", ")+"), and may exit at any time: before you change any other node, "+damageRunbook)
+		found = append(found, node+" is damaged ("+strings.Join(files, ", ")+"), so it may keep destroyed values, and exits if a get or a write "+
+			"needs a damaged row: before you change any other node, "+damageRunbook)
 	}
 	if i.GetSnapshotsFailing() {
 		found = append(found, "the snapshots of "+node+" keep failing, so its raft log keeps growing: read its log, and unless its disk is just full, "+damageRunbook)
