@@ -163,8 +163,10 @@ func TestPauseBlocksNothing(t *testing.T) {
 	for range 2 * healthyLayers {
 		b.must(b.addLayer())
 	}
-	_, err := b.list(fsm.ListQuery{Scopes: []string{agentScope}, Limit: 10})
-	b.must(err)
+	b.One(mainID, put("listed", agentScope, "v"), ok)
+	if page, err := b.list(fsm.ListQuery{Scopes: []string{agentScope}, Prefix: "listed", Limit: 10}); err != nil || len(page.Secrets) != 1 {
+		t.Errorf("the list has %d secrets: %v", len(page.Secrets), err)
+	}
 	b.restore()
 	if err := <-erased; err != nil && !errors.Is(err, errReplaced) {
 		t.Error(err)
