@@ -50,20 +50,28 @@ func (n *Node) checkBeforeSending(id string) error {
 	case err == nil, uncached.Inconclusive(err):
 		return err
 	case errors.Is(err, errUnreadable):
-		n.findings.refusedSnapshotIn.Store(term)
-		n.cfg.Logger.Error("a follower needs a snapshot, but this node is damaged, so it will hand over if another voter can send one; "+
-			seeDamagedNode, "error", err)
+		n.refuseSnapshot(term, err)
 	default:
 		n.cfg.Logger.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
-		n.tasks.Go(n.replaceSnapshot)
+		n.tasks.Go(func(ctx context.Context) { n.replaceSnapshot(ctx, term) })
 	}
 	return fmt.Errorf("%w: %w", ErrSnapshot, err)
 }
 
+// refuseSnapshot tells giveWay that this node's damage has kept a snapshot from a follower in that term.
+func (n *Node) refuseSnapshot(term uint64, cause error) {
+	n.findings.refusedSnapshotIn.Store(term)
+	n.cfg.Logger.Error("a follower needs a snapshot, but this node is damaged, so it will hand over if another voter can send one; "+
+		seeDamagedNode, "error", cause)
+}
+
 // replaceSnapshot first appends an entry, so that there is something new to take.
-func (n *Node) replaceSnapshot(ctx context.Context) {
+func (n *Node) replaceSnapshot(ctx context.Context, term uint64) {
 	n.leader.appendEmpty()
-	if err := n.runner.takeSnapshot(ctx); err != nil {
+	if err := n.runner.takeSnapshot(ctx); err != nil && n.store.ManifestIsDamaged() {
+		n.findings.noteUnreadable()
+		n.refuseSnapshot(term, err)
+	} else if err != nil {
 		n.cfg.Logger.Warn("could not replace a damaged snapshot; waiting for the next snapshot", "error", err)
 	}
 }

@@ -34,16 +34,20 @@ const (
 // openPebble opens a database directory, read-only if b is nil. Pebble's write-ahead log is off, since the raft log serves as
 // one. A crash leaves a prefix of the batches.
 func openPebble(dir string, size int64, log *slog.Logger, b *background) (*pebble.DB, error) {
+	db, err := openWith(dir, pebbleOptions(size, log, b))
+	if err != nil && b != nil {
+		b.scheduler.Unregister() // a failed Open does not
+	}
+	return db, err
+}
+
+func openWith(dir string, options *pebble.Options) (*pebble.DB, error) {
 	cache := pebble.NewCache(blockCache)
 	defer cache.Unref()
-	options := pebbleOptions(size, log, b)
 	options.Cache = cache
 	db, err := pebble.Open(dir, options)
 	if err == nil {
 		return db, nil
-	}
-	if b != nil {
-		b.scheduler.Unregister() // a failed Open does not
 	}
 	var errno syscall.Errno                                // the file system's: full, locked, not permitted
 	if errors.As(err, &errno) && errno != syscall.ENOENT { // a missing file is damage

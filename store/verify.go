@@ -88,7 +88,9 @@ func readCheckpoint(dir string, read func(db *pebble.DB, tables []string) error)
 		return err
 	}
 	return quiet.Guard("a checkpoint", func() (err error) {
-		db, err := openPebble(dir, tableSize, slog.New(slog.DiscardHandler), nil)
+		options := pebbleOptions(tableSize, slog.New(slog.DiscardHandler), nil)
+		options.DisableConsistencyCheck = true // or a truncated table would look like damage to the manifest
+		db, err := openWith(dir, options)
 		if err != nil {
 			return err
 		}

@@ -178,6 +178,33 @@ func TestRepairDropsNoLiveRow(t *testing.T) {
 	}
 }
 
+// TestTruncatedTableIsNoDamagedManifest: no new checkpoint can help, so the node must learn which table it is.
+func TestTruncatedTableIsNoDamagedManifest(t *testing.T) {
+	b, dir := newCluster(t), filepath.Join(t.TempDir(), "checkpoint")
+	b.addFiller(100, 1000)
+	linked := filepath.Join(t.TempDir(), "earlier") // it has only the live tables
+	b.checkpoint(linked)
+	table := b.damageFiller(linked)
+	b.must(os.Truncate(filepath.Join(linked, table), 1000), b.store.Checkpoint(dir))
+	err := Verify(t.Context(), dir, b.store.codec.keys)
+	if bad, ok := errors.AsType[*TableError](err); !ok || bad.Repairable || !slices.Equal(bad.Tables, []string{table}) {
+		t.Error(err)
+	}
+	if b.store.ManifestIsDamaged() {
+		t.Error("the store blames its MANIFEST")
+	}
+}
+
+// TestUnreadableExpiryQueueIsDue: a leader that took it for empty would leave expired values on all nodes.
+func TestUnreadableExpiryQueueIsDue(t *testing.T) {
+	b := newCluster(t)
+	b.must(b.store.db.Set(fullKey(fsm.TableExpiry, make([]byte, 8)), []byte("filler 50."), pebble.NoSync), b.store.flush())
+	b.damageFiller(filepath.Join(b.store.cfg.Dir, dbDir))
+	if due := b.store.FirstDue(); due == 0 || due > b.store.State().Time {
+		t.Errorf("the first is due at %d, and the cluster's time is %d", due, b.store.State().Time)
+	}
+}
+
 // TestScrubIgnoresReplacedTables: the scrub finds its first table damaged, and meanwhile a compaction replaces the second.
 func TestScrubIgnoresReplacedTables(t *testing.T) {
 	b := newCluster(t)

@@ -280,6 +280,37 @@ func TestSnapshotWithUnreadableRows(t *testing.T) {
 	r.reads("busy")
 }
 
+// TestLeaderWithoutAUsableSnapshot: other damage than a bad block also makes it hand over.
+func TestLeaderWithoutAUsableSnapshot(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	for name, damage := range map[string]func(r rotting){
+		"a truncated table": func(r rotting) {
+			tables, _ := filepath.Glob(filepath.Join(r.data("n1"), "store", "db", "*.sst"))
+			for _, table := range tables {
+				if content, _ := os.ReadFile(table); bytes.Contains(content, []byte("filler")) {
+					r.must(os.Truncate(table, 1000))
+				}
+			}
+		},
+		"both manifests": func(r rotting) {
+			testdisk.FlipBit(r.t, r.newest("store/db/MANIFEST-*"), -20)
+			testdisk.FlipBit(r.t, r.newest("snapshots/*[0-9]/checkpoint/MANIFEST-*"), -20)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := leaderWith(t, testcluster.InColdFilter)
+			leader := r.said("n1")
+			damage(r)
+			r.rejoin("n3")
+			r.logs(leader, "too damaged to send one")
+			r.shows("voters +can lose 1 more of 3$")
+			r.reads("busy")
+		})
+	}
+}
+
 // TestSnapshotWithADamagedManifest: the follower would install an earlier state, and serve it once it leads.
 func TestSnapshotWithADamagedManifest(t *testing.T) {
 	testpace.Costly(t)

@@ -27,7 +27,7 @@ func damageProblems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) (found 
 
 func damageOf(node string, i integrity) (found []string) {
 	if files := i.GetDamagedFiles(); len(files) > 0 {
-		found = append(found, node+" is damaged ("+strings.Join(files, ", ")+"), so it may keep destroyed values, and exits if a get or a write "+
+		found = append(found, node+" is damaged ("+strings.Join(files, ", ")+"), so it may keep destroyed values, and exits if a log entry "+
 			"needs a damaged row: before you change any other node, "+damageRunbook)
 	}
 	if i.GetSnapshotsFailing() {
