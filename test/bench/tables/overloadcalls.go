@@ -2,20 +2,17 @@ package main
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"sync"
 	"time"
-
-	"github.com/hexrdev/hexrd/client"
 )
 
 // firstTry is the Go client's default AttemptTimeout.
 const firstTry = 5 * time.Second
 
-// tenantLoad is one tenant's clients, which take turns at a batch get.
-type tenantLoad struct {
-	clients []*client.Client
-	paths   []string
+// callLog lets its callers take turns, and records what became of each call.
+type callLog struct {
+	callers []caller
 	running sync.WaitGroup
 
 	mu    sync.Mutex
@@ -23,24 +20,23 @@ type tenantLoad struct {
 }
 
 type timedCall struct {
-	began, ended time.Time
+	began, ended time.Time // ended is zero while the call runs
 	ok           bool
 }
 
-func (l *tenantLoad) call(ctx context.Context) {
+func (l *callLog) call(ctx context.Context) {
 	l.mu.Lock()
 	i := len(l.calls)
 	l.calls = append(l.calls, timedCall{began: time.Now()})
 	l.mu.Unlock()
-	results, err := l.clients[i%len(l.clients)].BatchGet(ctx, l.paths, "")
-	ok := err == nil && !slices.ContainsFunc(results, func(r client.Result) bool { return r.Err != nil })
+	err := l.callers[i%len(l.callers)](ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.calls[i].ended, l.calls[i].ok = time.Now(), ok
+	l.calls[i].ended, l.calls[i].ok = time.Now(), err == nil
 }
 
 // saturate keeps a fixed number of calls in flight, and returns the successes a second.
-func (l *tenantLoad) saturate(ctx context.Context, workers int, d time.Duration) float64 {
+func (l *callLog) saturate(ctx context.Context, workers int, d time.Duration) float64 {
 	began := time.Now()
 	for range workers {
 		l.running.Go(func() {
@@ -50,44 +46,68 @@ func (l *tenantLoad) saturate(ctx context.Context, workers int, d time.Duration)
 		})
 	}
 	l.running.Wait()
-	return l.rateSince(began)
+	return l.rate(began, time.Now())
 }
 
 // burst begins all its calls at once, and waits for them.
-func (l *tenantLoad) burst(ctx context.Context, calls int) (took time.Duration, failed int) {
-	began := time.Now()
+func (l *callLog) burst(ctx context.Context, calls int) {
 	for range calls {
 		l.running.Go(func() { l.call(ctx) })
 	}
 	l.running.Wait()
-	return time.Since(began), calls - l.successesSince(began)
 }
 
-// offer begins calls at a fixed rate, whether or not they are answered. It returns the successes a second during that time.
-func (l *tenantLoad) offer(ctx context.Context, perSecond float64, d time.Duration) float64 {
-	began, gap := time.Now(), time.Duration(float64(time.Second)/perSecond)
-	for at := gap; at <= d && sleep(ctx, at-time.Since(began)) == nil; at += gap {
-		l.running.Go(func() { l.call(context.WithoutCancel(ctx)) })
+// offer begins calls at a fixed rate, whether or not they are answered.
+func (l *callLog) offer(ctx context.Context, perSecond float64, d time.Duration) {
+	limited, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	l.offerUntil(ctx, perSecond, limited.Done())
+}
+
+// offerUntil is offer until end is closed. The calls that have begun by then continue.
+func (l *callLog) offerUntil(ctx context.Context, perSecond float64, end <-chan struct{}) {
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for began, sent := time.Now(), 0.0; ; {
+		for ; sent < time.Since(began).Seconds()*perSecond; sent++ {
+			l.running.Go(func() { l.call(ctx) })
+		}
+		select {
+		case <-tick.C:
+		case <-end:
+			return
+		}
 	}
-	return l.rateSince(began)
 }
 
-func (l *tenantLoad) rateSince(t time.Time) float64 {
-	return float64(l.successesSince(t)) / time.Since(t).Seconds()
+// rate returns the successes a second between two times.
+func (l *callLog) rate(from, to time.Time) float64 {
+	succeeded := l.count(func(c timedCall) bool { return c.ok && c.ended.After(from) && c.ended.Before(to) })
+	return float64(succeeded) / to.Sub(from).Seconds()
 }
 
-func (l *tenantLoad) successesSince(t time.Time) int {
-	return l.count(func(c timedCall) bool { return c.ok && c.ended.After(t) })
+// failuresSince counts among the calls that began after t and have ended.
+func (l *callLog) failuresSince(t time.Time) string {
+	ended := func(c timedCall) bool { return c.began.After(t) && !c.ended.IsZero() }
+	return fmt.Sprintf("%d of %d", l.count(func(c timedCall) bool { return ended(c) && !c.ok }), l.count(ended))
 }
 
-// healthyAt reports whether nine in ten of the calls that began in the second after t succeeded within firstTry.
-func (l *tenantLoad) healthyAt(t time.Time) bool {
+// awaitHealthy reports whether nine in ten of the calls that begin in the second after t succeed within firstTry.
+func (l *callLog) awaitHealthy(ctx context.Context, t time.Time) bool {
 	begun := func(c timedCall) bool { return c.began.After(t) && c.began.Sub(t) <= time.Second }
 	good := func(c timedCall) bool { return begun(c) && c.ok && c.ended.Sub(c.began) < firstTry }
-	return 10*l.count(good) >= 9*l.count(begun)
+	for wait := time.Until(t) + time.Second; sleep(ctx, wait) == nil; wait = 200 * time.Millisecond {
+		if 10*l.count(good) >= 9*l.count(begun) {
+			return true
+		}
+		if time.Since(t) > time.Second+firstTry {
+			break
+		}
+	}
+	return false
 }
 
-func (l *tenantLoad) count(matches func(timedCall) bool) (n int) {
+func (l *callLog) count(matches func(timedCall) bool) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range l.calls {
@@ -96,11 +116,4 @@ func (l *tenantLoad) count(matches func(timedCall) bool) (n int) {
 		}
 	}
 	return n
-}
-
-func (l *tenantLoad) close() {
-	for _, c := range l.clients {
-		_ = c.Close()
-	}
-	l.running.Wait()
 }
