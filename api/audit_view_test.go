@@ -70,7 +70,7 @@ func (f lateFollower) remap(rule *fsmpb.IdentityRule) {
 func (f lateFollower) gets(t *testing.T, method string) (gets []string, err error) {
 	peer := Peer{ID: remappedPod, NotAfter: time.Now().Add(time.Hour)}
 	s := newServer(t, peer, f)
-	permit, _, err := s.calls.beginCall(peer)
+	permit, _, err := s.calls.beginCall(peer, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func (s *authService) admitHolder(ctx context.Context, c call, raw, class string
 	}
 	digest := sha256.Sum256([]byte(raw))
 	c.peer = Peer{ID: token.ID, IssuedAt: time.Unix(0, token.Login.GetNotBefore()), NotAfter: token.Expires, Addr: c.peer.Addr, TokenDigest: digest[:]}
-	c.permit, _, err = s.replica.admit(s.limits, c.peer)
+	c.permit, _, err = s.replica.admit(s.limits, c.peer, nil)
 	return &c, token.Login, err
 }
 

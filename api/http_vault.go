@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/internal/vaultapi"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -73,7 +74,7 @@ func (x *vaultExchange) serve(w http.ResponseWriter, r *http.Request) (err error
 		closeAfterAnswer(w)
 		return replica.refuseIdentity(err)
 	}
-	if x.md.permit, err = x.t.begin(w, r, x.peer); err != nil {
+	if x.md.permit, err = x.t.begin(w, r, x.peer, hexrv1.Vault_Get_FullMethodName); err != nil { // for the limits, all routes are alike
 		return err
 	}
 	defer x.md.permit.Release()

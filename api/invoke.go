@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/overload"
 	"github.com/hexrdev/hexrd/internal/protofield"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -31,6 +32,7 @@ type dispatcher struct {
 	rules   protovalidate.Validator
 	limits  *ratelimit.Limiter
 	logins  *ratelimit.Limiter // see beginLogin
+	gate    *overload.Gate
 	metrics *metrics
 	traced  func(method, answer, parent string, began time.Time) // or nil
 	log     *slog.Logger
@@ -82,6 +84,7 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 		return nil, c, err
 	}
 	resp, err = handler(context.WithValue(ctx, callKey{}, c), req)
+	recordOutcome(ctx, c, err)
 	return resp, c, err
 }
 

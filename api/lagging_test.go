@@ -50,7 +50,7 @@ func (n laggingNode) call(t *testing.T, id, method string, req proto.Message) (p
 	t.Helper()
 	peer := Peer{ID: id, NotAfter: time.Now().Add(time.Hour)}
 	calls := newServer(t, peer, n).calls
-	permit, _, err := calls.beginCall(peer)
+	permit, _, err := calls.beginCall(peer, "")
 	if err != nil {
 		t.Fatal(err)
 	}

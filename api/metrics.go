@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // metrics count calls by method and answer. No label holds a path, a scope or an
@@ -36,6 +38,9 @@ func (m *metrics) answered(method string, err error, took time.Duration) (answer
 	answer = answeredOK
 	if err != nil {
 		answer = refusalOf(err).Reason
+	}
+	if err != nil && isShed(err) { // its own reason would make HexrdCallersThrottled blame the callers
+		answer = refusal.Overloaded.Reason
 	}
 	m.calls.WithLabelValues(method, answer).Inc()
 	m.seconds.WithLabelValues(method).Observe(took.Seconds())

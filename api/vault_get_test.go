@@ -67,13 +67,13 @@ func TestHangingUpSavesNothing(t *testing.T) {
 	} {
 		for _, failure := range []error{nil, context.DeadlineExceeded} {
 			calls := newServer(t, peer, slowLeader{err: failure}).calls
-			permit, _, err := calls.beginCall(peer)
+			permit, _, err := calls.beginCall(peer, "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			_, _, _ = calls.invoke(gone, peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
 			permit.Release()
-			if _, _, err := calls.beginCall(peer); err == nil {
+			if _, _, err := calls.beginCall(peer, ""); err == nil {
 				t.Errorf("%s cost nothing, with the error %v", method, failure)
 			}
 		}

@@ -91,7 +91,7 @@ func (v *vaultService) admitAgent(ctx context.Context, broker *call, token strin
 	if err != nil {
 		return nil, err
 	}
-	permit, pause, err := v.replica.admit(v.limits, agent.peer)
+	permit, pause, err := v.replica.admit(v.limits, agent.peer, nil) // the broker's call has passed the gate
 	if err != nil {
 		sleep.For(ctx, pause)
 		return nil, err

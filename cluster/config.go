@@ -65,6 +65,7 @@ type Config struct {
 	// TenantOf returns the tenant of a SPIFFE ID, or "" for an operator or a service of the whole cluster. It must not block. If it
 	// is nil, all callers share one tenant.
 	TenantOf func(id string) string
+	Load     Load
 }
 
 const (

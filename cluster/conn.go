@@ -60,12 +60,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write drops answers from before a pause: the caller may have been blocked since. This is the
-// last moment at which that can be stopped.
+// Write drops answers from before a pause: the caller may have been blocked since. readLimit checks that below TLS, because a pause
+// can also begin while an answer is being encrypted.
 func (c *Conn) Write(b []byte) (int, error) {
-	if c.paused() {
-		return 0, errPaused
-	}
 	n, err := c.Conn.Write(b)
 	c.written.Add(uint64(n))
 	return n, err

@@ -75,6 +75,7 @@ func (s *raftRunner) start() error {
 	}
 	fault.Point("start.raft")
 	s.members.raft.Store(i)
+	s.members.leaderChanged.Fire() // raft may have found its leader before anybody observed it
 	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i) })
 	s.tasks.Go(func(ctx context.Context) {
 		s.allowElections(ctx, i)

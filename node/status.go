@@ -13,7 +13,7 @@ type Status struct {
 	Role, LeaderID              string
 	Term, FirstIndex, LastIndex uint64
 	Writes                      raftlog.WriteTimes
-	Backlog                     bool // in the last minute, it dropped a call whose caller had left, or kept one queued for 5 s
+	Backlog                     bool // in the last minute, it shed calls, dropped one whose caller had left, or kept one queued for 5 s
 }
 
 // Status of this node.

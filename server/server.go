@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/internal/overload"
 	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -31,6 +32,8 @@ type Server struct {
 	log      *slog.Logger
 	registry *prometheus.Registry
 	tasks    *tasks.Group
+	cpu      *overload.Probe
+	gate     *overload.Gate
 	process  string // random: it tells this node from a running copy of it
 
 	start         *startWatch
@@ -65,7 +68,11 @@ func Open(ctx context.Context, c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: tasks.New(c.logger(), func() {}), process: rand.Text()}
+	s := &Server{
+		cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: tasks.New(c.logger(), func() {}),
+		cpu: overload.NewProbe(), process: rand.Text(),
+	}
+	s.gate = overload.NewGate(s.cpu.ShortOfCPU)
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
 	}

@@ -9,7 +9,12 @@ const MaxReading = 4
 // BeginReading waits until the node may read the call's request. The goroutine that reads it calls
 // EndReading then.
 func (p *Permit) BeginReading(ctx context.Context) error {
-	err := acquire(ctx, p.usage.reading)
+	var err error
+	select {
+	case p.usage.reading <- struct{}{}: // also if ctx has ended: an overloaded node reaches a call late, which is not its caller's fault
+	default:
+		err = acquire(ctx, p.usage.reading)
+	}
 	if err != nil {
 		p.limiter.CountRefused(Refused{Caller: p.id, Count: 1})
 	}

@@ -252,3 +252,17 @@ tests:
       - eval_time: 73h
         expr: 'count by (instance) (ALERTS{alertname="HexrdScrubOld", alertstate="firing"})'
         exp_samples: [{labels: '{instance="never"}', value: 1}, {labels: '{instance="stuck"}', value: 1}]
+  - name: an overloaded node pages, and blames no caller
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", method="/hexr.v1.Vault/Get", answer="OK"}', values: "0+600x30"}
+      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", method="/hexr.v1.Vault/Get", answer="OVERLOADED"}', values: "0+600x30"}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: HexrdCallersThrottled}
+      - eval_time: 10m
+        alertname: HexrdCallsTimeOut
+        exp_alerts:
+          - exp_labels: {severity: page, job: hexrd}
+            exp_annotations:
+              summary: More than a tenth of the calls time out, or are refused by an overloaded node.
+              description: "`hexrd status` names the nodes that are slow, behind or unreachable, or that have a backlog."

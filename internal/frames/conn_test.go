@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protodelim"
@@ -182,6 +183,35 @@ func FuzzRead(f *testing.F) {
 			var back wrapperspb.BytesValue
 			if err := errors.Join(New(out, most, time.Minute).Write(&got), New(out, most, time.Minute).Read(&back)); err != nil || !proto.Equal(&got, &back) {
 				t.Fatal(err)
+			}
+		}
+	})
+}
+
+// countedWrites counts the writes to a connection.
+type countedWrites struct {
+	loop
+	writes int
+}
+
+func (c *countedWrites) Write(b []byte) (int, error) {
+	c.writes++
+	return c.loop.Write(b)
+}
+
+// TestWriteSoon: a message and those that follow it share one write, keep their order, and are not lost at a Flush.
+func TestWriteSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := &countedWrites{}
+		c := New(to, 100, time.Minute)
+		err := errors.Join(c.WriteSoon(wrapperspb.String("1")), c.Write(wrapperspb.String("2")), c.WriteSoon(wrapperspb.String("3")))
+		if c.Flush(); err != nil || to.writes != 1 {
+			t.Fatalf("%d writes: %v", to.writes, err)
+		}
+		for _, want := range []string{"1", "2", "3"} {
+			var got wrapperspb.StringValue
+			if err := c.Read(&got); err != nil || got.GetValue() != want {
+				t.Errorf("read %q, want %q: %v", got.GetValue(), want, err)
 			}
 		}
 	})

@@ -233,8 +233,12 @@ func TestAccessesOfAPausedNode(t *testing.T) {
 				}
 				return time.Now()
 			}
-			stopped := signal(syscall.SIGSTOP)
+			signal(syscall.SIGSTOP)
 			defer signal(syscall.SIGCONT)
+			if _, err := syscall.Wait4(paused.cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil { // a thread in a sync stops late
+				t.Fatal(err)
+			}
+			stopped := time.Now()
 			if c.ttl == time.Hour {
 				if err := op.Block(t.Context(), "agent/acme/bot"); err != nil {
 					t.Fatal(err)

@@ -239,7 +239,7 @@ type StatusResponse struct {
 	DamagedFiles     []string               `protobuf:"bytes,58,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                // up to ten of the node's files in which it has found damage since its start
 	ScrubbedAt       *timestamppb.Timestamp `protobuf:"bytes,59,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                      // when its last complete scrub began; unset: there was none since its start
 	SnapshotsFailing bool                   `protobuf:"varint,60,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`   // its last three snapshots failed
-	Backlog          bool                   `protobuf:"varint,61,opt,name=backlog,proto3" json:"backlog,omitempty"`                                             // in the last minute, it dropped a call whose caller had left, or kept one queued for 5 s
+	Backlog          bool                   `protobuf:"varint,61,opt,name=backlog,proto3" json:"backlog,omitempty"`                                             // in the last minute, it shed calls, dropped one whose caller had left, or kept one queued for 5 s
 	CaExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,62,opt,name=ca_expires_at,json=caExpiresAt,proto3" json:"ca_expires_at,omitempty"`                 // of the CA that signed the node's certificate; unset unless `hexrd cert` made that CA
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

@@ -56,13 +56,13 @@ groups:
 
       - alert: HexrdCallsTimeOut # nodes can have a leader, and still commit too slowly for any caller
         expr: |
-          sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)", answer=~"OUTCOME_UNKNOWN|DEADLINE|NO_LEADER"}[2m]))
+          sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)", answer=~"OUTCOME_UNKNOWN|DEADLINE|NO_LEADER|OVERLOADED"}[2m]))
             / sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)"}[2m])) > 0.1
         for: 3m
         labels: {severity: page}
         annotations:
-          summary: More than a tenth of the calls time out.
-          description: "`hexrd status` names the nodes that are slow, behind or unreachable."
+          summary: More than a tenth of the calls time out, or are refused by an overloaded node.
+          description: "`hexrd status` names the nodes that are slow, behind or unreachable, or that have a backlog."
 
       - alert: HexrdConnectionsFull
         expr: hexrd_connections / hexrd_connections_max > 0.9
@@ -135,7 +135,7 @@ groups:
         expr: hexrd_damaged == 1
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has a damaged file. It may keep destroyed values, and exits if a get or a write needs a damaged row."
+          summary: "{{ $labels.instance }} has a damaged file. It may keep destroyed values, and exits if a log entry needs a damaged row."
           description: Replace its disk before you change any other node. See "A node is damaged" in docs/disaster-recovery.md.
 
       - alert: HexrdSnapshotsFail

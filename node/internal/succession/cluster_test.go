@@ -34,7 +34,7 @@ type node struct {
 	faults
 	release string // "": the current one
 
-	disk            disktime.History
+	disk, cpu       disktime.History
 	write           *write // in progress
 	stored, applied uint64
 	refusedIn       uint64 // see Facts.RefusedSnapshotIn
@@ -53,6 +53,7 @@ type faults struct {
 	shortage                                           int
 	paused, storeHangs, portClosed, cutOff, catchingUp bool
 	newerTerm                                          bool
+	cpuWait                                            time.Duration // in each second
 	needsSnapshot                                      bool
 	unreadable, knowsUnreadable                        bool // its store has such rows
 }
@@ -152,6 +153,9 @@ func (c *cluster) sendSnapshot(to *node) {
 
 // tick does what node/giveway.go does.
 func (c *cluster) tick(n *node) {
+	if c.now%time.Second == 0 {
+		n.cpu.End(c.clock(), n.cpuWait)
+	}
 	f := c.facts(n)
 	var d Decision
 	n.memory, d = Decide(n.memory, f)
@@ -196,7 +200,7 @@ func (c *cluster) facts(n *node) Facts {
 	f := Facts{
 		Self: c.status(n), Voters: len(c.nodes), StuckAfter: 3 * time.Second, Reached: !n.portClosed, UnreachedAfter: 11 * time.Second,
 		Survey: n.survey, Answers: n.answers, AskedAll: len(n.answers) == len(c.nodes)-1 || n.askedFor > askTimeout,
-		RefusedSnapshotIn: n.refusedIn,
+		RefusedSnapshotIn: n.refusedIn, CPUDelay: n.cpu.Times(c.clock()).Delay,
 	}
 	if n.applied < c.entry {
 		f.Entry = c.entry

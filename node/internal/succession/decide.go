@@ -25,6 +25,8 @@ type Facts struct {
 	Reached        bool          // a follower has called since the last tick
 	UnreachedAfter time.Duration // how long no follower may call
 
+	CPUDelay time.Duration // like Self.Disk.Delay, but of long waits for a processor
+
 	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
 
 	MajorityShortage int      // a majority of the voters has at most this Voter.Shortage

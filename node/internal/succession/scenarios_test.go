@@ -129,15 +129,17 @@ func (s *scenario) phrases(n *node) map[string]func([]string) {
 		` needs a snapshot`:         set(&n.needsSnapshot),
 		` has unreadable rows`:      set(&n.unreadable),
 		` has failed a backup`:      func([]string) { n.unreadable, n.knowsUnreadable = true, true },
-		` is paused`:                set(&n.paused),
-		` is cut off`:               set(&n.cutOff),
-		` is catching up`:           set(&n.catchingUp),
-		` knows a newer term`:       set(&n.newerTerm),
-		`'s store hangs`:            set(&n.storeHangs),
-		`'s port is closed`:         set(&n.portClosed),
-		`'s writes take (.+)`:       func(m []string) { n.nextWrite = always(s.duration(m[0])) },
-		`'s clock is (.+) ahead`:    func(m []string) { n.clockOff = s.duration(m[0]) },
-		`'s clock is (.+) behind`:   func(m []string) { n.clockOff = -s.duration(m[0]) },
+		` waits for a processor for (.+) of each second`: func(m []string) { n.cpuWait = s.duration(m[0]) },
+
+		` is paused`:              set(&n.paused),
+		` is cut off`:             set(&n.cutOff),
+		` is catching up`:         set(&n.catchingUp),
+		` knows a newer term`:     set(&n.newerTerm),
+		`'s store hangs`:          set(&n.storeHangs),
+		`'s port is closed`:       set(&n.portClosed),
+		`'s writes take (.+)`:     func(m []string) { n.nextWrite = always(s.duration(m[0])) },
+		`'s clock is (.+) ahead`:  func(m []string) { n.clockOff = s.duration(m[0]) },
+		`'s clock is (.+) behind`: func(m []string) { n.clockOff = -s.duration(m[0]) },
 		`'s next write takes (.+)`: func(m []string) {
 			usual := n.nextWrite
 			n.nextWrite = func() time.Duration { n.nextWrite = usual; return s.duration(m[0]) }

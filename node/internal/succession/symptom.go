@@ -26,11 +26,15 @@ func (m *Memory) sickness(f Facts) Symptom {
 		return StuckEntry
 	case m.unreachedFor >= f.UnreachedAfter:
 		return Unreached
-	case m.now >= m.nextTryIfSlower && len(where(f.Survey, isMuchQuicker)) >= f.majority():
+	case m.now >= m.nextTryIfSlower && !f.lacksCPU() && len(where(f.Survey, isMuchQuicker)) >= f.majority():
 		return SlowerDisk
 	}
 	return None
 }
+
+// lacksCPU reports whether waits for a processor explain much of the disk's delay. A write includes such waits, and a successor would
+// have them too once it had the leader's work.
+func (f Facts) lacksCPU() bool { return 2*f.CPUDelay >= f.Self.Disk.Delay }
 
 // lacksSpace reports whether another leader would refuse fewer calls. Any leader refuses what a majority has no room for.
 func (m *Memory) lacksSpace(f Facts) bool {

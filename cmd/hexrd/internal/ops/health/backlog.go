@@ -22,6 +22,6 @@ func backlogs(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 		return nil
 	}
 	slices.Sort(nodes)
-	return []string{"a backlog on " + strings.Join(nodes, ", ") + " made calls wait or time out in the last minute: " +
+	return []string{"a backlog on " + strings.Join(nodes, ", ") + " made calls wait or fail in the last minute: " +
 		"if the nodes are short of CPU, add some or reduce the load"}
 }
