@@ -227,11 +227,10 @@ func TestAccessesOfAPausedNode(t *testing.T) {
 				r.stop()
 			}
 			defer r.stop()
-			signal := func(sig syscall.Signal) time.Time {
+			signal := func(sig syscall.Signal) {
 				if err := paused.cmd.Process.Signal(sig); err != nil {
 					t.Fatal(err)
 				}
-				return time.Now()
 			}
 			signal(syscall.SIGSTOP)
 			defer signal(syscall.SIGCONT)
