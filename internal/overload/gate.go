@@ -58,7 +58,7 @@ type Share struct {
 
 // ShareOf returns the zero Share for the tenant "", and if g is nil.
 func (g *Gate) ShareOf(tenant string) Share {
-	if tenant == "" {
+	if g == nil || tenant == "" {
 		return Share{}
 	}
 	return Share{g, tenant}
