@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// broken signals that the database can't write. Pebble would retry for ever, so without this signal a
+// broken signals that the database can't write. Pebble would retry forever, so without this signal a
 // caller of flush would never return.
 type broken struct {
 	done chan struct{}

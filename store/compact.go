@@ -54,7 +54,7 @@ func (o opened) compactEach(ctx context.Context, ranges []pebble.KeyRange) (fail
 	return failed
 }
 
-// compact gives up when any compaction fails. Pebble prefers its own, so this one would wait for ever behind one that keeps failing.
+// compact gives up when any compaction fails. Pebble prefers its own, so this one would wait forever behind one that keeps failing.
 func (o opened) compact(ctx context.Context, r pebble.KeyRange) error {
 	working := o.background.scheduler.awaitPause(ctx)
 	if o.store.broken.isSet() {

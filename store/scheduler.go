@@ -20,7 +20,7 @@ const (
 )
 
 // scheduler runs one compaction at a time, as Pebble's own does, but pauses after one that failed (pebble.CompactionScheduler).
-// Pebble would retry a compaction of level 0 at once, and for ever. The pause holds no lock, and ends when the database closes.
+// Pebble would retry a compaction of level 0 at once, and forever. The pause holds no lock, and ends when the database closes.
 type scheduler struct {
 	db      pebble.DBForCompaction
 	open    context.Context // until the database closes

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// MountBtrfs is MountImage with btrfs. That has checksums, so it can stand in for a disk with a bad sector: see BreakSector.
+// MountBtrfs is MountImage with btrfs. That has checksums, so it can simulate a disk with a bad sector: see BreakSector.
 func MountBtrfs(t testing.TB, dir string) (image string) {
 	t.Helper()
 	return mountImage(t, dir, "32M", "mkfs.btrfs", "-q", "--mixed", "-d", "single", "-m", "single")
