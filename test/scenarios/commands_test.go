@@ -24,8 +24,11 @@ var commands = map[string]func(ts *testscript.TestScript, negated bool, args []s
 }
 
 const (
-	patience     = 2 * time.Minute // only a story that fails waits this long
-	pollInterval = 50 * time.Millisecond
+	patience = 2 * time.Minute // only a story that fails waits this long
+
+	// The pause between two tries doubles, because the log of a failure shows every try.
+	firstPause   = 25 * time.Millisecond
+	longestPause = 5 * time.Second
 )
 
 func hexrd(ts *testscript.TestScript, negated bool, args []string) {
@@ -48,38 +51,44 @@ func runProgram(ts *testscript.TestScript, mustFail bool, program string, args .
 func eventually(ts *testscript.TestScript, negated bool, args []string) {
 	checkUsage(ts, !negated && len(args) == 1, "eventually 'SCRIPT'")
 	s, deadline := sessionOf(ts), time.Now().Add(patience)
-	for tick := time.Tick(pollInterval); time.Now().Before(deadline); <-tick {
+	for pause := firstPause; time.Now().Before(deadline); pause = min(2*pause, longestPause) {
 		if s.run(ts, "sh", "-ec", args[0]); s.status == 0 {
 			return
 		}
+		time.Sleep(pause)
 	}
 	ts.Fatalf("the script still fails after %v", patience)
 }
 
-var whitespace = regexp.MustCompile(`\s+`)
+var (
+	whitespace = regexp.MustCompile(`\s+`)
+	ellipsis   = regexp.MustCompile(` ?\.\.\. ?`)
+)
 
 func says(ts *testscript.TestScript, negated bool, args []string) {
 	checkUsage(ts, len(args) == 1 && args[0] != "", "[!] says 'TEXT'")
-	rest := whitespace.ReplaceAllString(" "+strings.ReplaceAll(output(ts), ts.Getenv("WORK"), "~")+" ", " ")
-	for part := range strings.SplitSeq(whitespace.ReplaceAllString(args[0], " "), "...") {
-		// The space before a part may be the one that ended the previous part.
-		before, _, found := strings.Cut(rest, part)
-		if !found {
+	rest := whitespace.ReplaceAllString(" "+shortenHome(ts, output(ts))+" ", " ")
+	for _, part := range ellipsis.Split(whitespace.ReplaceAllString(args[0], " "), -1) {
+		var found bool
+		if _, rest, found = strings.Cut(rest, part); !found {
 			if !negated {
 				ts.Fatalf("the output lacks %q", part)
 			}
 			return
 		}
-		rest = rest[len(before)+len(strings.TrimSuffix(part, " ")):]
 	}
 	if negated {
 		ts.Fatalf("the output has %q", args[0])
 	}
 }
 
+func shortenHome(ts *testscript.TestScript, text string) string {
+	return strings.ReplaceAll(text, ts.Getenv("WORK"), "~")
+}
+
 func prints(ts *testscript.TestScript, negated bool, lines []string) {
 	checkUsage(ts, !negated, "prints [LINE...]")
-	got := strings.ReplaceAll(strings.TrimSuffix(ts.ReadFile("stdout"), "\n"), ts.Getenv("WORK"), "~")
+	got := shortenHome(ts, strings.TrimSuffix(ts.ReadFile("stdout"), "\n"))
 	if want := strings.Join(lines, "\n"); got != want {
 		ts.Fatalf("stdout is %q, want %q", got, want)
 	}

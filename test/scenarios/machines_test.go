@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -16,7 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// machines gives each story a home directory and a dev cluster. All their files are under root.
+// machines gives each story a home directory and a dev cluster. The homes are under root.
 type machines struct {
 	t           *testing.T
 	root        string
@@ -67,6 +68,14 @@ func (m *machines) environment(home string) []string {
 func (m *machines) prepare(env *testscript.Env, s story) error {
 	home := env.WorkDir
 	env.Vars = append(env.Vars, m.environment(home)...)
+	if runtime.GOOS == "linux" {
+		tmpfs, err := os.MkdirTemp("/dev/shm", "hx")
+		if err != nil {
+			return err
+		}
+		m.t.Cleanup(func() { _ = os.RemoveAll(tmpfs) })
+		env.Setenv("TMPFS", tmpfs)
+	}
 	if s.ownMachine {
 		env.Defer(func() { m.stopCluster(home) })
 		return nil

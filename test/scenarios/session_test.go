@@ -12,8 +12,8 @@ import (
 var (
 	// realKey matches the keys of stories, such as sk-real-openai. No command may print one.
 	realKey = regexp.MustCompile(`[-_]real`)
-	// devAgent matches an agent of the tenant dev, up to any underscore in its name.
-	devAgent = regexp.MustCompile(`(?:\s|=|,|/agent/)dev/([a-zA-Z0-9-]+)`)
+	// usedAgent matches an agent that a command names, or that hexrd says it uses. Its group is the name, up to any underscore.
+	usedAgent = regexp.MustCompile(`(?:--as|--agent|dev exec|project link|running as agent|remembering) dev/([a-z0-9-]+)`)
 )
 
 // session is the state of a running story.
@@ -38,6 +38,9 @@ func (s *session) run(ts *testscript.TestScript, program string, args ...string)
 	if realKey.MatchString(output(ts)) {
 		ts.Fatalf("the output shows a key")
 	}
+	if strings.Contains(output(ts), "\x1b") {
+		ts.Fatalf("the output has an escape sequence, which a terminal would obey")
+	}
 	ts.Check(checkStateIsKnown(ts.Getenv("WORK")))
 	if !s.ownMachine {
 		s.checkAgents(ts, strings.Join(args, " ")+"\n"+output(ts))
@@ -46,7 +49,7 @@ func (s *session) run(ts *testscript.TestScript, program string, args ...string)
 
 // checkAgents keeps the stories on the shared cluster apart. It fails even if the story runs alone, so none can fail by chance.
 func (s *session) checkAgents(ts *testscript.TestScript, text string) {
-	for _, agent := range devAgent.FindAllStringSubmatch(text, -1) {
+	for _, agent := range usedAgent.FindAllStringSubmatch(text, -1) {
 		if agent[1] != s.name {
 			ts.Fatalf("dev/%s may belong to another story: use dev/%s or dev/%[2]s_SUFFIX, or add the line %q", agent[1], s.name, ownMachineLine)
 		}
