@@ -29,8 +29,10 @@ func (f *flooder) asStranger(ctx context.Context, header http.Header, request st
 	f.repeat(ctx, header, request)
 }
 
+// repeat sends a request over 64 connections. Without that limit, Go dials for every request that finds no idle connection, and
+// keeps the dial when another connection serves the request. The number of connections would then depend on how fast the node is.
 func (f *flooder) repeat(ctx context.Context, header http.Header, request string) {
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls, MaxIdleConnsPerHost: 64}}
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls, MaxIdleConnsPerHost: 64, MaxConnsPerHost: 64}}
 	f.many(ctx, 64, func(int) {
 		req := f.newRequest(ctx, request)
 		req.Header = header
