@@ -10,14 +10,14 @@ import (
 func TestTokensAreReadAsNodesReadThem(t *testing.T) {
 	encode := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
 	for claims, valid := range map[string]bool{
-		`{"sub":"spiffe://a/b","exp":9000000000}`:                      true,
-		`{"sub":"spiffe:\/\/a\/b","exp":9e9}`:                          true,
-		`{"sub":"spiffe://a/b","SUB":"spiffe://a/c","exp":9000000000}`: true,
-		`{"sub":"spiffe://a/b","sub":"spiffe://a/c","exp":9000000000}`: false,
-		`{"sub":"spiffe://a/b","exp":1}`:                               false,
-		`{"sub":"spiffe://a/b"}`:                                       false,
-		`{"exp":9000000000}`:                                           false,
-		`[`:                                                            false,
+		`{"aud":"hexrd","sub":"spiffe://a/b","exp":9000000000}`:                      true,
+		`{"aud":"hexrd","sub":"spiffe:\/\/a\/b","exp":9e9}`:                          true,
+		`{"aud":"hexrd","sub":"spiffe://a/b","SUB":"spiffe://a/c","exp":9000000000}`: true,
+		`{"aud":"hexrd","sub":"spiffe://a/b","sub":"spiffe://a/c","exp":9000000000}`: false,
+		`{"aud":"hexrd","sub":"spiffe://a/b","exp":1}`:                               false,
+		`{"aud":"hexrd","sub":"spiffe://a/b"}`:                                       false,
+		`{"aud":"hexrd","exp":9000000000}`:                                           false,
+		`[`:                                                                          false,
 	} {
 		token := encode(`{"alg":"ES256"}`) + "." + encode(claims) + "." + encode("signature")
 		want, wantErr := jwtsvid.ParseInsecure(token, nil)
