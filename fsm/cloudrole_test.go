@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -115,6 +116,16 @@ func TestRoleIsOfItsVersion(t *testing.T) {
 	b.One(provID, putRole("other", agentScope, awsRole("a")), ok)
 	b.Set("issuer", "")
 	b.One(mainID, issue("other", ""), noIssuer)
+}
+
+// TestPutOfARoleSaysWhetherItIsBrokered: a role that replaces a brokered key inherits the key's binding, and auditors see that.
+func TestPutOfARoleSaysWhetherItIsBrokered(t *testing.T) {
+	b := issuing(t)
+	b.One(provID, putRole("k", agentScope, awsRole("a")), ok)
+	b.wantRow(audit.OpPut, "role of aws for a")
+	b.One(provID, bind("k", agentScope, "key", bound("api.openai.com", "")), ok)
+	b.One(provID, putRole("k", agentScope, awsRole("a")), ok)
+	b.wantRow(audit.OpPut, "role of aws for a, brokered")
 }
 
 // TestBrokersUseRoles: what a service gives for a token goes to that service alone, and where a role replaced

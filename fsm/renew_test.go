@@ -104,6 +104,19 @@ func TestWhatStopsARenewal(t *testing.T) {
 	}
 }
 
+// TestRenewalDoesNotBringBackADestroyedGrant: an earlier version keeps the record and its lease, so the broker still holds that
+// lease when it commits.
+func TestRenewalDoesNotBringBackADestroyedGrant(t *testing.T) {
+	b := grantCluster(t)
+	b.One(provID, putAs(oauthGrant, nil), ok)
+	b.One(mainID, renewBegin(agentScope, 2), ok)
+	b.One(provID, destroy("k", agentScope, 2), ok)
+	if r := b.One(brokerID, renewCommit(agentScope, 1, "new"), none); r.GetReason() != fsmpb.Reason_REASON_CURRENT_GONE {
+		t.Errorf("the broker gets the reason %v", r.GetReason())
+	}
+	b.One(mainID, use("k", "api.example", "/"), none)
+}
+
 // TestExchangeSecretsStayBound runs random writes and renewals. Agents never read a private key or a grant, and brokers get one only with
 // its exchange. No version is leased twice within a minute, or after it was renewed.
 func TestExchangeSecretsStayBound(t *testing.T) {

@@ -87,6 +87,41 @@ func TestRotateTakenOver(t *testing.T) {
 	b.One(mainID, get("k", "", 1), none) // no grace
 }
 
+// TestCommitAfterTheCurrentVersionIsDestroyed: the commit succeeds, because the service may already have the staged value. The
+// destroyed version gets no grace period, so the rotator is not told that it can still be read.
+func TestCommitAfterTheCurrentVersionIsDestroyed(t *testing.T) {
+	b := newCluster(t)
+	b.One(mainID, put("k", agentScope, "v1"), ok)
+	b.One(mainID, begin("k", agentScope, time.Minute), ok)
+	b.One(mainID, stage("k", agentScope, 1, "v2"), ok)
+	b.One(mainID, destroy("k", agentScope, 1), ok)
+	done := b.One(mainID, commit("k", agentScope, 1, 2), ok).GetRotation()
+	if done.GetCurrent() != 2 || done.GetPrevious() != 0 || done.GetPreviousUntil() != 0 {
+		t.Errorf("commit: %v, want version 2 and no previous one", done)
+	}
+	b.reads(mainID, 0, "v2")
+	b.One(mainID, get("k", "", 1), none)
+}
+
+// TestHeadStoresCurrentOnlyIfItIsNotTheLatest: a get would find the same version if the head always stored its number. But the
+// nodes of all releases must write the same row for the same entry.
+func TestHeadStoresCurrentOnlyIfItIsNotTheLatest(t *testing.T) {
+	b := newCluster(t)
+	wantStored := func(after string, latest, current uint64) {
+		t.Helper()
+		if h := b.head(); h.GetVersion() != latest || h.GetCurrent() != current {
+			t.Errorf("after %s, the head has version %d and current %d, want %d and %d", after, h.GetVersion(), h.GetCurrent(), latest, current)
+		}
+	}
+	b.One(mainID, put("k", agentScope, "v1"), ok)
+	wantStored("a put", 1, 0)
+	b.One(mainID, begin("k", agentScope, time.Minute), ok)
+	b.One(mainID, stage("k", agentScope, 1, "v2"), ok)
+	wantStored("a stage", 2, 1)
+	b.One(mainID, commit("k", agentScope, 1, 2), ok)
+	wantStored("a commit", 2, 0)
+}
+
 // TestRotateAgainstOthers: a put in between wins, a deletion ends nothing, a
 // destruction everything.
 func TestRotateAgainstOthers(t *testing.T) {

@@ -110,6 +110,13 @@ func wantFate(t *testing.T, operation string, pairs []versionPair, field protore
 // firstAndCurrent returns the stored metadata of two versions of the secret "k".
 func (b bench) firstAndCurrent() versionPair {
 	b.T.Helper()
+	head := b.head()
+	return versionPair{head.GetVersions()[0], fsm.CurrentVersion(head)}
+}
+
+// head returns the stored head of the secret "k".
+func (b bench) head() *fsmpb.Head {
+	b.T.Helper()
 	scope, err := fsm.ParseScope(fsm.Caller{TrustDomain: td}, agentScope)
 	if err != nil {
 		b.T.Fatal(err)
@@ -121,7 +128,7 @@ func (b bench) firstAndCurrent() versionPair {
 	}); err != nil {
 		b.T.Fatal(err)
 	}
-	return versionPair{head.GetVersions()[0], fsm.CurrentVersion(head)}
+	return head
 }
 
 func sealedUnderNewKey(t *testing.T) []byte {
