@@ -90,6 +90,17 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
             self.end_headers()
             self.wfile.write(body)
 
+        def do_GET(self) -> None:
+            """Describes the model that the path ends with."""
+            laptop.received.append((self.headers.get("Authorization", "").removeprefix("Bearer "), {}))
+            laptop.paths.append(self.path)
+            body = json.dumps({"id": self.path.rpartition("/")[2], "object": "model"}).encode()
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
         def log_message(self, *args: Any) -> None:
             pass
 

@@ -19,13 +19,15 @@ from hexr.testing import find_hexrd
 from .conftest import REPOSITORY
 from .laptop import Laptop, open_laptop
 from .production import open_production
-from .test_readme import CLUSTER, SDK_README, SDK_TYPED, TYPED, VENV, commands_in
+from .test_readme import CLUSTER, SDK_README, SDK_TYPED, TYPED, VENV, advised_removal, commands_in
 from .test_tutorial import KEY, blocks, follow
 from .test_wrong_class import remedies
 
 OTHER_KEY, NEW_KEY = "Vb7Qm2Xc9Lk4Zt6Rw1Ny8Hd3Jf5Gs0Pa", KEY.replace("Zq8", "New")
 AGENT = """
 import os, urllib.request, openai
+for line in open(".env"):  # as load_dotenv() does
+    os.environ.setdefault(*line.strip().split("=", 1))
 openai.OpenAI().chat.completions.create(model="gpt-4o", messages=[])
 if os.path.exists("use-acme"):
     headers = {"Authorization": "Bearer " + os.environ["ACME_API_KEY"]}
@@ -94,13 +96,13 @@ def test_a_first_visit(tmp_path: Path) -> None:
             assert re.search(TYPED[command], screen, re.DOTALL), f"{command}\n{screen}"
             assert KEY not in screen
             if "--import" in command:
-                (shop / ".env").unlink()
+                laptop.sh(advised_removal(screen))
             if command == "make demo":
                 assert max(map(len, screen.partition("A three-node cluster")[2].splitlines())) <= 120
 
         assert laptop.sh("cd shop; hexrd run -- python agent.py").stdout.count("hexr~") == 2
         assert [key for key, _ in laptop.received] == [KEY, KEY, KEY, OTHER_KEY, NEW_KEY, OTHER_KEY]
-        follow("README.md", laptop)
+        follow("README.md", laptop, "Write an agent")
 
 
 def test_a_first_visit_to_the_sdk(tmp_path: Path) -> None:

@@ -1,15 +1,18 @@
-"""Every command in the two READMEs runs in some test."""
+"""The README's opening run and its count of services are true, and every command in the two READMEs runs in some test."""
 
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 from .conftest import REPOSITORY
+from .laptop import open_laptop
+from .test_tutorial import KEY, blocks, pattern, section
 
 # release_readme.py types these, and looks for the patterns in what they print.
 TYPED = {
     "pip install ./sdk/python": r"Successfully installed .*hexr-",
-    "hexrd run --import .env --proxy=only -- python agent.py": r"hidden from the program.*the agent has \S*hexr~OPENAI_API_KEY",
+    "hexrd run --import .env --proxy=only --rewrite -- python agent.py": r"hidden from the.*agent has \S*hexr~OPENAI_API_KEY",
     "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, [^\n]*\nthe agent has \S*hexr~OPENAI_API_KEY",
     "make demo": r"/writer +get +notes +denied.*/n4 +member.join.*That was the tour",
     "hexrd hide -- python agent.py": r"ACME_API_KEY +https://api.acme.test",
@@ -21,6 +24,8 @@ TYPED = {
 # release_readme.py also runs this command, and those under this heading.
 VENV = "python3 -m venv ~/.venvs/hexrd && . ~/.venvs/hexrd/bin/activate"
 CLUSTER = "Grow a cluster"
+# The README's example of the command that an import prints. The tests run the printed one.
+REMOVE_ORIGINAL = "rm ~/.local/state/hexrd-originals/shop-7eab176b75031734/1.env"
 SDK_README = "sdk/python/README.md"
 SDK_TYPED = {
     "pip install './sdk/python[openai]'": r"Successfully installed .*hexr-.* openai-",
@@ -35,17 +40,47 @@ ELSEWHERE = {"make test", "hexrd run --sandbox -- claude"}
 
 def commands_in(page: str, heading: str = "") -> list[str]:
     """A page's command lines, without comments: indented, in a shell block, or quoted in a sentence with a program after --."""
-    text = (REPOSITORY / page).read_text(encoding="utf-8")
-    if heading:
-        text = text.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
-    text = re.sub(r"(?ms)^```(python|text|console)\n.*?^```$", "", text)  # test_tutorial.follow runs the console block
+    text = section(page, heading)
+    text = re.sub(r"(?ms)^```(python|text|console)\n.*?^```$", "", text)  # other tests run the console blocks
     text = re.sub(r"(?ms)^```\w*\n(.*?)^```$", lambda block: re.sub(r"(?m)^", "    ", block[1]), text)
     text = "\n\n".join(paragraph for paragraph in text.split("\n\n") if "──" not in paragraph)  # diagrams
     found = re.findall(r"(?m)^    +(\S.*)|`(hexrd [^`]*-- [^`]+)`", text)
     return [(line or quoted).partition(" #")[0].strip() for line, quoted in found]
 
 
+def advised_removal(report: str) -> str:
+    """The command with which an import says to remove the saved original."""
+    (command,) = re.findall(r"`(rm [^`]+)`", report)
+    return str(command)
+
+
 def test_no_command_is_untested() -> None:
     cluster = set(commands_in("README.md", CLUSTER))
-    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, *TYPED}
+    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, REMOVE_ORIGINAL, *TYPED}
     assert commands_in(SDK_README) == [VENV, *SDK_TYPED]
+
+
+def test_the_opening_run(tmp_path: Path) -> None:
+    ((_, session),) = blocks("README.md", "hexrd")
+    (shop := tmp_path / "shop").mkdir()
+    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\n")
+    said = ""
+
+    with open_laptop(tmp_path) as laptop:
+        for command, shown in re.findall(r"(?m)^\$ (.*)\n(.*)", session):
+            done = laptop.sh(f"cd shop; {command}")
+            assert re.search(pattern(shown), done.stdout), f"{command}\n{done.stdout}"
+            said += done.stdout + done.stderr
+
+        assert [key for key, _ in laptop.received] == [KEY]
+        assert KEY not in said + (shop / ".env").read_text()
+
+        removal = advised_removal(said)
+        assert re.sub(r"shop-\w+", "shop-7eab176b75031734", removal.replace(str(tmp_path), "~")) == REMOVE_ORIGINAL
+        laptop.sh(f"grep -rq {KEY} .local/state/hexrd-originals; {removal}")
+        laptop.sh(f"grep -rq {KEY} .local/state/hexrd-originals", status=1)
+
+
+def test_the_count_of_services() -> None:
+    presets = re.findall(r"(?m)^- name: ", (REPOSITORY / "internal/presets/presets.yaml").read_text(encoding="utf-8"))
+    assert re.findall(r"the keys of (\d+) services", section("README.md")) == [str(len(presets))]

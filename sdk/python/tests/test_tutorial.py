@@ -25,14 +25,20 @@ def laptop(shared_laptop: Laptop) -> Laptop:
     return shared_laptop
 
 
-def blocks(page: str) -> list[tuple[str, str]]:
+def section(page: str, heading: str = "") -> str:
+    """The text from a heading to the next second-level one. Without a heading, the whole page."""
+    text = (REPOSITORY / page).read_text(encoding="utf-8")
+    return text.split(f"# {heading}\n")[1].partition("\n## ")[0] if heading else text
+
+
+def blocks(page: str, heading: str = "") -> list[tuple[str, str]]:
     """The language and text of each fenced block."""
-    return re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", (REPOSITORY / page).read_text(encoding="utf-8"))
+    return re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", section(page, heading))
 
 
-def steps(page: str = "docs/tutorial.md") -> Iterator[tuple[str, str]]:
+def steps(page: str = "docs/tutorial.md", heading: str = "") -> Iterator[tuple[str, str]]:
     """Each command of a page, and the output that it shows. A program's first line names its file."""
-    for language, text in blocks(page):
+    for language, text in blocks(page, heading):
         if language == "python":
             yield f"cat > {text.split()[1]} <<'EOF'\n{text}EOF", ""
         else:
@@ -58,18 +64,20 @@ def test_tutorial(laptop: Laptop) -> None:
     assert "/crew/main" not in laptop.sh("cd crew && hexrd audit query --outcome denied").stdout
 
 
-def follow(page: str, laptop: Laptop) -> None:
+def follow(page: str, laptop: Laptop, heading: str = "") -> None:
     """Runs a page's program and console commands in a new directory, and compares their output with the page's."""
     (directory := laptop.home / page).mkdir(parents=True)
-    assert any(shown for _, shown in steps(page))
-    for command, shown in steps(page):
+    assert any(shown for _, shown in steps(page, heading))
+    for command, shown in steps(page, heading):
         printed = laptop.sh(f"cd {directory}\n{command}").stdout
         assert re.search(pattern(shown), printed), f"{command}\n{printed}"
 
 
-@pytest.mark.parametrize("page", ["README.md", pytest.param("docs/roles.md", marks=pytest.mark.long)])
-def test_a_program_with_roles(page: str, laptop: Laptop) -> None:
-    follow(page, laptop)
+@pytest.mark.parametrize(
+    ("page", "heading"), [("README.md", "Write an agent"), pytest.param("docs/roles.md", "", marks=pytest.mark.long)]
+)
+def test_a_program_with_roles(page: str, heading: str, laptop: Laptop) -> None:
+    follow(page, laptop, heading)
 
 
 def commands(page: str) -> list[str]:
@@ -80,14 +88,14 @@ def commands(page: str) -> list[str]:
 @pytest.mark.long
 def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
     (shop := laptop.home / "shop").mkdir()
-    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nSESSION_SECRET=k3j4h5g6f7d8s9a0k3j4h5g6f7\n")
+    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nSESSION_SECRET=k3j4h5g6f7d8s9a0k3j4h5g6f7\nMODEL=gpt-4o\n")
     (shop / "agent.py").write_text("import hexr; hexr.hexr_llm(provider='openai', model='gpt-4o', prompt='?')")
     (shop / "replace_key.py").write_text(dict(blocks("docs/keys.md"))["python"])
     (shop / "new-key").write_text(f"{KEY}2\n")
     first, later, *_ = commands("README.md")
     (replace,) = (command for command in commands("docs/keys.md") if "replace_key.py" in command)
 
-    report = laptop.sh(f"cd shop; {first}; rm .env; {replace}").stderr
+    report = laptop.sh(f"cd shop; {first}; {replace}").stderr
     (only_line,) = laptop.sh(f"cd shop; {later}").stderr.splitlines()
 
     assert re.search(pattern(dict(blocks("README.md"))["text"]), re.sub(r"(?m)^ +", "", report)), report
