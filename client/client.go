@@ -36,8 +36,11 @@ type Client struct {
 
 var errClosed = fmt.Errorf("%w: the client is closed", ErrInvalid)
 
-// Dial gets an identity and prepares the client. Unless it has to log in, it connects with the first call.
-// ctx bounds Dial, not the client's life.
+// Dial loads the caller's identity and returns a client, which the caller must close. The zero [Config] takes the nodes' addresses
+// and the identity from the environment. ctx bounds only Dial, and not the client's life.
+//
+// Dial contacts the cluster only if it must log in with an OIDC token. Otherwise the first call connects, so a successful Dial
+// does not show that the cluster is reachable.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -97,7 +100,7 @@ func (c *Client) openNode(addr string) (*node, error) {
 	return n, nil
 }
 
-// Close ends all connections, and the calls and streams on them.
+// Close closes all connections, so running calls and watches fail. Later calls return [ErrInvalid].
 func (c *Client) Close() error {
 	c.closed.Store(true)
 	c.cancel()

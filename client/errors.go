@@ -27,9 +27,11 @@ var (
 	ErrUnavailable     = errors.New("unavailable")
 )
 
-// Error is a refusal by a node. A change that ended with ErrUnavailable, context.DeadlineExceeded or
-// context.Canceled may have been applied, or may yet be, unless Reason says otherwise.
-// So may one that ended with codes.Internal. After any other error it was not applied, and won't be.
+// Error is a node's refusal, or the client's report that no node answered. It wraps a sentinel such as [ErrNotFound].
+//
+// A write may have been applied, or may still be, if it ended with [ErrUnavailable], [context.DeadlineExceeded],
+// [context.Canceled] or the code Internal. The exceptions are the reasons NOT_REACHED, NO_LEADER, OVERLOADED, STOPPING and STALE.
+// After those reasons, and after any other error, the write was not applied, and won't be.
 type Error struct {
 	Code      codes.Code
 	Reason    string // stable, e.g. VERSION_CONFLICT

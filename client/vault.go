@@ -42,7 +42,16 @@ func at(opts []At) At {
 	return opts[0]
 }
 
-// Put writes the next version of a secret. If the binding has an exchange, value is the secret for that exchange.
+// Put stores value as the next version of a secret, and creates the secret if necessary. When Put returns without an error, the
+// version is on a majority of the nodes' disks, and every later read sees it or a newer one. A put over a deleted secret destroys
+// the deleted versions. If o.Binding has an exchange, value is the secret for that exchange.
+//
+// Put returns [ErrConflict] if o.Expected is set and is not the current version. It returns [ErrDenied] if the caller may not
+// write to the scope, or if the caller is an agent and a provisioner wrote the secret last. It returns [ErrPrecondition] if an
+// agent's secret would shadow one that a provisioner stored in a wider scope.
+//
+// After some errors the put may have been applied: see [Error]. Calling Put again is a new write. To make that safe, pass the
+// same o.Expected to both calls, so that at most one of them succeeds.
 func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOptions) (*hexrv1.PutResponse, error) {
 	req := &hexrv1.PutRequest{
 		Path: path, Value: value, Scope: o.Scope, ExpectedVersion: o.Expected, Metadata: o.Metadata, Binding: o.Binding, Role: o.Role, Canary: o.Canary, Request: o.Request,
@@ -81,7 +90,15 @@ func (o PutOptions) level() uint32 {
 
 func isPostgres(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_POSTGRES }
 
-// Get reads a secret.
+// Get returns the current version of a secret, with its value. It searches the scopes of the caller's role, agent and tenant,
+// as the package's overview describes. To choose a scope or an older version, pass one [At].
+//
+// Get has no cache, and is linearizable: it sees every write that was acknowledged before it began. Each call writes an audit
+// row, so it needs a quorum.
+//
+// Get returns [ErrNotFound] if the secret or version does not exist, was deleted or destroyed, or has expired. It returns
+// [ErrDenied] if the caller may not read the scope, or if only another role of the agent has the secret. For a hidden key, it
+// returns ErrDenied with the reason BROKERED.
 func (c *Client) Get(ctx context.Context, path string, opts ...At) (Secret, error) {
 	req := &hexrv1.GetRequest{Path: path, Scope: at(opts).Scope, Version: at(opts).Version}
 	resp, err := c.vault().Get(ctx, req)
@@ -98,8 +115,9 @@ func toSecret(r *hexrv1.GetResponse) Secret {
 	}
 }
 
-// Exists reports whether Get would find a current version. It reads only metadata, and the audit records it
-// as a describe.
+// Exists reports whether a secret has a current version that is neither deleted nor destroyed. That includes a hidden key, which
+// Get refuses. Exists reads only metadata, and the audit log records it as a describe. A missing secret is not an error, but a
+// secret that the caller may not see is [ErrDenied].
 func (c *Client) Exists(ctx context.Context, path, scope string) (bool, error) {
 	info, err := c.Describe(ctx, path, scope)
 	if errors.Is(err, ErrNotFound) {
@@ -108,13 +126,16 @@ func (c *Client) Exists(ctx context.Context, path, scope string) (bool, error) {
 	return err == nil && info.GetDeletedAt() == nil && !info.GetDestroyed(), err
 }
 
-// Describe reads a secret's metadata.
+// Describe returns the metadata of a secret's current version, and never its value. It searches the same scopes as [Client.Get].
+// Unlike Get, it also succeeds for a hidden key, and for a deleted secret, whose DeletedAt is then set. It returns [ErrNotFound]
+// if there is no such secret.
 func (c *Client) Describe(ctx context.Context, path, scope string) (*hexrv1.SecretInfo, error) {
 	resp, err := c.vault().Describe(ctx, &hexrv1.DescribeRequest{Path: path, Scope: scope})
 	return resp.GetSecret(), err
 }
 
-// Versions lists the versions that are kept.
+// Versions returns the metadata of a secret's versions, oldest first, without their values. The cluster's setting versions_kept
+// limits how many versions a secret keeps. To read one of them, pass its number to [Client.Get] in an [At].
 func (c *Client) Versions(ctx context.Context, path, scope string) (*hexrv1.VersionsResponse, error) {
 	return c.vault().Versions(ctx, &hexrv1.VersionsRequest{Path: path, Scope: scope})
 }
@@ -122,8 +143,14 @@ func (c *Client) Versions(ctx context.Context, path, scope string) (*hexrv1.Vers
 // maxBatch is how many paths a node takes at once.
 const maxBatch = 100
 
-// BatchGet reads many secrets, in one round trip for each hundred: a secret or an error for each
-// path, in their order. The error is of the call as a whole.
+// BatchGet reads the current versions of several secrets, and returns one [Result] for each path, in the order of paths.
+// Check each result's Err: it holds the error that [Client.Get] would return for that path. If the values of one request exceed
+// 4 MiB, the paths that don't fit get the reason BATCH_TOO_LARGE, and you must read them in another call.
+//
+// The returned error means that a whole request failed, for example because the cluster has no quorum. There are no results then.
+//
+// Up to 100 paths are read in one request, and at one instant. BatchGet splits a longer list into several requests, so a write
+// can happen between them. Each path gets its own audit row.
 func (c *Client) BatchGet(ctx context.Context, paths []string, scope string) ([]Result, error) {
 	results := make([]Result, 0, len(paths))
 	for part := range slices.Chunk(paths, maxBatch) {
@@ -163,8 +190,11 @@ type ListOptions struct {
 	AllScopes bool
 }
 
-// List iterates over metadata, page by page. It ends with an error where one
-// occurs.
+// List iterates over the metadata of secrets, sorted by path, and never returns a value. If an agent names no scope, List covers
+// the scopes of its role, its agent and its tenant. A path that exists in several of those scopes appears once for each.
+//
+// List fetches the next page when the loop needs it. Each page is linearizable, but several pages are not one snapshot. If a
+// request fails, List yields a nil secret with the error, and stops.
 func (c *Client) List(ctx context.Context, o ListOptions) iter.Seq2[*hexrv1.SecretInfo, error] {
 	return func(yield func(*hexrv1.SecretInfo, error) bool) {
 		req := &hexrv1.ListRequest{
@@ -194,22 +224,32 @@ func (c *Client) List(ctx context.Context, o ListOptions) iter.Seq2[*hexrv1.Secr
 	}
 }
 
-// Delete hides a secret; it can be undeleted for a while.
+// Delete marks a secret as deleted, so that [Client.Get] finds none of its versions. [Client.Undelete] can restore the secret
+// during the cluster's undelete_window, which is 24 hours by default. The cluster then destroys all its versions.
+//
+// Delete does not search: an empty scope means the agent's scope. It returns [ErrNotFound] if that scope has no such secret, or if
+// the secret is already deleted. It needs the same rights as [Client.Put].
 func (c *Client) Delete(ctx context.Context, path, scope string) (*hexrv1.DeleteResponse, error) {
 	return c.vault().Delete(ctx, &hexrv1.DeleteRequest{Path: path, Scope: scope})
 }
 
-// Undelete takes a delete back.
+// Undelete restores a deleted secret with its versions. An empty scope means the agent's scope. Undelete returns [ErrConflict] if
+// the secret is not deleted, and [ErrPrecondition] if it was destroyed or the cluster's undelete_window has passed.
 func (c *Client) Undelete(ctx context.Context, path, scope string) (*hexrv1.UndeleteResponse, error) {
 	return c.vault().Undelete(ctx, &hexrv1.UndeleteRequest{Path: path, Scope: scope})
 }
 
-// Destroy makes a version, or with 0 all of them, unreadable for good.
+// Destroy permanently erases one version of a secret. If version is 0, it erases all versions, and also a hidden key's binding.
+// Destroying the current version does not make an older one current: [Client.Rollback] does that.
+//
+// An empty scope means the agent's scope. Of an agent's roles, only main may destroy a secret there. Destroy returns [ErrNotFound]
+// if the scope has no such secret or version.
 func (c *Client) Destroy(ctx context.Context, path, scope string, version uint64) (*hexrv1.DestroyResponse, error) {
 	return c.vault().Destroy(ctx, &hexrv1.DestroyRequest{Path: path, Scope: scope, Version: version})
 }
 
-// WhoAmI asks a node whom it takes this process for.
+// WhoAmI returns the caller's SPIFFE ID and class as a node sees them. For an agent, it also returns the scopes that a read
+// searches. The node answers by itself, so WhoAmI needs no quorum and writes no audit row.
 func (c *Client) WhoAmI(ctx context.Context) (*hexrv1.WhoAmIResponse, error) {
 	return c.vault().WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
 }

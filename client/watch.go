@@ -22,11 +22,20 @@ type WatchOptions struct {
 	After  string // the cursor of an event seen before
 }
 
-// Watch calls fn with each event, until ctx ends, fn fails, or the caller may not watch any more.
-// Each change comes once, in order: if a node stops, the client goes on at another, after the last
-// event that fn has seen. The first event is a BOOKMARK; if no node gives one, Watch ends
-// when the quorum is lost or the retries are used up. A caller that reads the secrets after it misses no change. RESYNC says that changes were lost,
-// because the client was disconnected for too long: read the secrets again.
+// Watch calls fn for each change to the secrets that o selects. Events hold no values, so call [Client.Get] to read a changed
+// secret. Watch blocks, and calls fn from the caller's goroutine, one event at a time.
+//
+// Each change arrives once and in order. If a node fails, Watch continues at another node, after the last event that fn has seen.
+// Two types of event are not changes:
+//
+//   - BOOKMARK says that all changes up to its cursor have been sent. It is the first event, and then arrives every 2 s. To miss
+//     no change, read your secrets after the first event, and not before it.
+//   - RESYNC says that the cluster no longer has the changes that this watch missed. Read your secrets again. If o.After is too
+//     old, RESYNC is the first event.
+//
+// Watch never returns nil. It returns ctx's error when ctx is done, fn's error when fn fails, and an [Error] when the caller loses
+// its access or the client is closed. Before the first event, it also gives up if the quorum is lost or Config.Retries is used up.
+// After the first event, it waits for the cluster to return.
 func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.WatchEvent) error) error {
 	req := &hexrv1.WatchRequest{Prefix: o.Prefix, Path: o.Path, Scope: o.Scope, After: o.After}
 	w := &watch{client: c, req: req, fn: fn}
