@@ -1,11 +1,18 @@
 PRESETS := $(TOOLS)/presets
+# Empty: all presets.
+PRESET ?=
+UNKNOWN_PRESETS = $(filter-out $(shell sed -n 's/^- name: //p' internal/presets/presets.yaml),$(PRESET))
 
 SLOW += test-presets
 
 # The network namespace has only loopback, so a client that misses the broker reaches nobody.
-.PHONY: test-presets
-test-presets: build $(PRESETS)/npm-installed $(PRESETS)/pip-installed ## Run each preset's Python and Node clients through the broker
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) $(GO_SUITE) -tags clients -exec "$(ISOLATED)" ./test/presets
+.PHONY: test-presets known-presets
+test-presets: known-presets build $(PRESETS)/npm-installed $(PRESETS)/pip-installed ## Run each preset's Python and Node clients through the broker (PRESET)
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) HEXRD_ONLY_PRESETS='$(PRESET)' $(GO_SUITE) -tags clients -exec "$(ISOLATED)" ./test/presets
+
+# A misspelled name would select no client, and the suite would pass.
+known-presets:
+	$(if $(UNKNOWN_PRESETS),$(error internal/presets/presets.yaml has no preset named $(UNKNOWN_PRESETS)))
 
 $(PRESETS)/npm-installed: test/presets/testdata/package.json $(NODE)/installed
 	$(NPM_INSTALL)

@@ -17,6 +17,9 @@ server.stdin.end('{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": 
 
 // Stripe's MCP server exits unless its key starts with sk_ or rk_. It relays its input to mcp.stripe.com.
 func TestStripeMCPServer(t *testing.T) {
+	if !isSelected("stripe") {
+		t.Skip("PRESET does not name stripe")
+	}
 	p := newProject(t, readServices(t))
 	stripe := service{Prefix: "sk_live_", Answer: `{"jsonrpc": "2.0", "id": 1, "result": {"instructions": "from the stand-in"}}`}
 	p.standIn.play(stripe)
