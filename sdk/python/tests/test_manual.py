@@ -41,6 +41,7 @@ def test_no_link_is_broken() -> None:
         "client/DESIGN.md",
         "deploy/README.md",
         "jepsen/AVAILABILITY.md",
+        "test/README.md",
         "test/bench/RESULTS.md",
         "test/attacks/README.md",
     ]
