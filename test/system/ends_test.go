@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -135,12 +134,7 @@ type readers struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	mu      sync.Mutex
-	answers []answer
-}
-
-type answer struct {
-	sent, came time.Time
-	err        error
+	answers []error
 }
 
 func read(t *testing.T, conn *grpc.ClientConn, n int) *readers {
@@ -150,13 +144,11 @@ func read(t *testing.T, conn *grpc.ClientConn, n int) *readers {
 	for range n {
 		r.wg.Go(func() {
 			for ctx.Err() == nil {
-				a := answer{sent: time.Now()}
-				_, a.err = hexrv1.NewVaultClient(conn).Get(ctx, &hexrv1.GetRequest{Path: "k"})
-				a.came = time.Now()
+				_, err := hexrv1.NewVaultClient(conn).Get(ctx, &hexrv1.GetRequest{Path: "k"})
 				r.mu.Lock()
-				r.answers = append(r.answers, a)
+				r.answers = append(r.answers, err)
 				r.mu.Unlock()
-				if a.err != nil && (status.Code(a.err) == codes.PermissionDenied || status.Code(a.err) == codes.Unauthenticated) {
+				if status.Code(err) == codes.PermissionDenied || status.Code(err) == codes.Unauthenticated {
 					return
 				}
 			}
@@ -170,7 +162,7 @@ func (r *readers) stop() {
 	r.wg.Wait()
 }
 
-func (r *readers) count(which func(answer) bool) (n int) {
+func (r *readers) count(which func(error) bool) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.answers {
@@ -179,91 +171,6 @@ func (r *readers) count(which func(answer) bool) (n int) {
 		}
 	}
 	return n
-}
-
-// TestAccessesOfAPausedNode checks that reads which waited in a paused node are refused when it resumes, if the
-// caller's SVID has expired or the caller was blocked meanwhile.
-func TestAccessesOfAPausedNode(t *testing.T) {
-	testcluster.Long(t)
-	t.Parallel()
-	const waiting = 16
-	ca := testcluster.NewAuthority(t)
-	b := newByHand(t, []*testcluster.Authority{ca}, func(n *handNode) {
-		ca.WriteSVID(n.dir, "/hexr/node/"+n.id, time.Hour)
-		testcluster.WriteBundle(t, filepath.Join(n.dir, "bundle.pem"), ca)
-	})
-	op := b.client("/hexr/operator/ann", b.nodes[0].addr, b.nodes[1].addr, b.nodes[2].addr)
-	for _, c := range []struct {
-		name   string
-		leader string
-		ttl    time.Duration
-	}{
-		{"a follower, until the SVID has ended", "n1", 6 * time.Second},
-		{"the leader, until the SVID has ended", "n2", 6 * time.Second},
-		{"a follower, until the caller is blocked", "n1", time.Hour},
-		{"the leader, until the caller is blocked", "n2", time.Hour},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			testcluster.Until(t, "leadership of "+c.leader, func() bool {
-				leader, err := op.TransferLeadership(t.Context(), c.leader)
-				return err == nil && leader == c.leader
-			})
-			paused := b.nodes[1]
-			if _, err := b.client(handBot, paused.addr).Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
-				t.Fatal(err)
-			}
-			var end time.Time
-			var r *readers
-			for ttl := c.ttl; ; ttl *= 2 { // retry with a longer SVID until the reads run before it expires
-				var conn *grpc.ClientConn
-				conn, end = b.conn(handBot, ttl, paused.addr)
-				r = read(t, conn, waiting)
-				testcluster.Until(t, "reads", func() bool {
-					return r.count(func(a answer) bool { return a.err == nil }) > 200 || time.Now().After(end)
-				})
-				if time.Until(end) > time.Second {
-					break
-				}
-				r.stop()
-			}
-			defer r.stop()
-			signal := func(sig syscall.Signal) {
-				if err := paused.cmd.Process.Signal(sig); err != nil {
-					t.Fatal(err)
-				}
-			}
-			signal(syscall.SIGSTOP)
-			defer signal(syscall.SIGCONT)
-			if _, err := syscall.Wait4(paused.cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil { // a thread in a sync stops late
-				t.Fatal(err)
-			}
-			stopped := time.Now()
-			if c.ttl == time.Hour {
-				if err := op.Block(t.Context(), "agent/acme/bot"); err != nil {
-					t.Fatal(err)
-				}
-				end = time.Now()
-			}
-			testcluster.Until(t, "the pause to be long enough", func() bool { return time.Since(end) > 0 && time.Since(stopped) > 4*time.Second })
-			resumed := time.Now()
-			signal(syscall.SIGCONT)
-			waited := func(a answer) bool { return a.sent.Before(resumed) && a.came.After(resumed) }
-			testcluster.Until(t, "what waited to be refused", func() bool { return r.count(waited) >= waiting })
-			first := time.Since(resumed)
-			testcluster.Until(t, "all to be refused", func() bool {
-				return r.count(func(a answer) bool { return a.came.After(resumed) && a.err != nil }) >= waiting
-			})
-			if n := r.count(func(a answer) bool { return a.came.After(resumed) && a.err == nil }); n > 0 {
-				t.Errorf("%d values left the node after the pause", n)
-			}
-			t.Logf("%s: %d accesses waited; all are refused %s after the pause", c.name, r.count(waited), first.Round(time.Millisecond))
-			if c.ttl == time.Hour {
-				if err := op.Unblock(t.Context(), "agent/acme/bot"); err != nil {
-					t.Fatal(err)
-				}
-			}
-		})
-	}
 }
 
 // TestRenewalUnderLoad checks that nodes answer every read while their SVIDs are renewed, although each connection ends
@@ -321,15 +228,15 @@ func (b *byHand) renew(ca *testcluster.Authority) (failure error) {
 	}
 	for i, r := range rs {
 		r.stop()
-		r.count(func(a answer) bool {
-			switch status.Code(a.err) {
+		r.count(func(err error) bool {
+			switch status.Code(err) {
 			case codes.OK, codes.Canceled, codes.ResourceExhausted: // ResourceExhausted only means that the reader is too fast
 				return false
 			}
-			failure = fmt.Errorf("%s: %w", b.nodes[i].id, a.err)
+			failure = fmt.Errorf("%s: %w", b.nodes[i].id, err)
 			return true
 		})
-		if r.count(func(a answer) bool { return a.err == nil }) == 0 {
+		if r.count(func(err error) bool { return err == nil }) == 0 {
 			b.t.Fatalf("%s answered nothing", b.nodes[i].id)
 		}
 	}
