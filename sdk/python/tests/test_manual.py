@@ -38,7 +38,10 @@ def test_the_index_names_every_page() -> None:
 
 def test_no_link_is_broken() -> None:
     beside_code = [
+        "broker/DESIGN.md",
         "client/DESIGN.md",
+        "cmd/hexrd/internal/ingest/DESIGN.md",
+        "cmd/hexrd/internal/run/DESIGN.md",
         "deploy/README.md",
         "jepsen/AVAILABILITY.md",
         "test/README.md",
