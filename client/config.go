@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -159,15 +160,25 @@ func (c Config) addrs() []string {
 	return SplitAddrs(os.Getenv(AddrEnv))
 }
 
-// SplitAddrs reads a list of addresses as HEXR_ADDR has it: separated by commas, with or without spaces.
+// SplitAddrs reads a list of addresses as HEXR_ADDR has it: separated by commas, with or without spaces. An address may also
+// be a node's URL, such as https://node:7443. SplitAddrs returns that as host:port.
 func SplitAddrs(list string) []string {
 	var addrs []string
 	for a := range strings.SplitSeq(list, ",") {
 		if a = strings.TrimSpace(a); a != "" {
-			addrs = append(addrs, a)
+			addrs = append(addrs, hostPortOf(a))
 		}
 	}
 	return addrs
+}
+
+// hostPortOf returns host:port of a URL that names only a server. It returns any other text unchanged, for Validate to judge.
+func hostPortOf(addr string) string {
+	u, err := url.Parse(strings.TrimRight(addr, "/"))
+	if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Path != "" || u.RawQuery != "" {
+		return addr
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
 }
 
 func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, os.Getenv(TrustDomainEnv)) }

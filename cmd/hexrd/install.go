@@ -85,7 +85,9 @@ files are kept in /etc/hexrd.replaced until you delete them.`,
 
 func (o output) step(s install.Step) error { return o.one(s, "%s", s.What) }
 
-func splitAddrs(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
+func splitAddrs(list string) []string {
+	return client.SplitAddrs(strings.Join(strings.Fields(list), ","))
+}
 
 // checkServiceCommand finds a mistake before it replaces the command of a working service.
 func checkServiceCommand(args []string) error {
