@@ -11,8 +11,7 @@ const subprotocolHeader = "Sec-Websocket-Protocol"
 // confirmSubprotocol chooses a WebSocket's subprotocol if the client's list held a key. The service never saw that list, and clients
 // close the connection unless the response names one of its entries. The choice is the first entry without a key, if there is one.
 func confirmSubprotocol(r *http.Request, resp *http.Response) {
-	list := strings.Join(r.Header.Values(subprotocolHeader), ",")
-	offered := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	offered := subprotocolsOf(r)
 	if resp.StatusCode != http.StatusSwitchingProtocols || !slices.ContainsFunc(offered, holdsKey) {
 		return
 	}
@@ -24,8 +23,27 @@ func confirmSubprotocol(r *http.Request, resp *http.Response) {
 // one in a message, where nothing replaces it. noteUnaudited reports a request that had another credential.
 func (t *Tunnels) noteWebSocket(r *http.Request, resp *http.Response, to string) {
 	opened := resp.StatusCode == http.StatusSwitchingProtocols && strings.EqualFold(resp.Header.Get("Upgrade"), "websocket")
-	if host, _, _ := strings.Cut(to, ":"); opened && t.hosts[to] && !t.hasCredential(r, host) {
+	if host, _, _ := strings.Cut(to, ":"); opened && t.hosts[to] && !t.hasCredential(r, host) && !hasTemporaryCredential(r) {
 		t.failures.noteLine(to, "a WebSocket to "+strings.TrimSuffix(to, ":443")+" opened without a placeholder, so hexrd added no key. "+
 			"If the program sends the key in a message, send it in a header instead, or "+makeReadable, false)
 	}
+}
+
+// hasTemporaryCredential reports whether a WebSocket opens with a signed URL or a temporary token, so that it needs no key. Browsers
+// cannot set headers, so services take those in the query, as in ?conversation_signature=..., or in the list of subprotocols.
+func hasTemporaryCredential(r *http.Request) bool {
+	for name, values := range r.URL.Query() {
+		name = strings.ToLower(name)
+		if isCredential := strings.HasSuffix(name, "token") || strings.HasSuffix(name, "signature"); isCredential && values[0] != "" {
+			return true
+		}
+	}
+	offered := subprotocolsOf(r)
+	labelsToken := len(offered) > 1 && slices.Contains([]string{"token", "bearer"}, offered[0])
+	return labelsToken || slices.ContainsFunc(offered, holdsKey)
+}
+
+func subprotocolsOf(r *http.Request) []string {
+	list := strings.Join(r.Header.Values(subprotocolHeader), ",")
+	return strings.Fields(strings.ReplaceAll(list, ",", " "))
 }
