@@ -11,6 +11,8 @@ import (
 type Outer struct {
 	Agent string
 	Local string // the agent of the working directory's project, if that is another project
+	// Fresh is the agent that an import in the working directory would get outside the outer run, if Local is empty.
+	Fresh string
 
 	dir string
 	own Projects // the agent's; linked directories make several

@@ -26,6 +26,8 @@ func (cfg Config) FindOuter(ctx context.Context, c Caller, advice string) devpro
 	outer := w.Projects.Outer(AgentOf(held[0].String()), w.Dir)
 	if outer.Local != "" {
 		cfg.Say("using %s, the agent of the outer `hexrd run`. For this directory's project, "+advice, outer.Agent, outer.Local)
+	} else if outer.Agent != "" {
+		outer.Fresh, _, _ = w.DefaultAgent(ctx, nil) // without projects, it calls no cluster, and cannot fail
 	}
 	return outer
 }
