@@ -1,0 +1,61 @@
+package devproject
+
+import (
+	"fmt"
+	"path/filepath"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/shell"
+)
+
+// LeftBehind is a monorepo's app that has a project in another checkout, and none in this one. It inherits the agent of this
+// checkout's root. hexrd does not link it unasked, because that would give the directory secrets that the user has not named.
+type LeftBehind struct {
+	Dir   string  // of the app, in this checkout
+	Other Project // the app's default in the other checkout
+}
+
+// LeftBehind returns the apps below root that have a project below another directory of root's agent.
+func (ps Projects) LeftBehind(root Project) (apps []LeftBehind) {
+	explicit, seen := ps.Explicit(), map[string]bool{}
+	for _, otherRoot := range explicit {
+		if otherRoot.Agent != root.Agent || isBoundary(otherRoot.Path()) {
+			continue
+		}
+		for _, app := range explicit {
+			dir, isNested := app.counterpart(otherRoot.Path(), root.Path())
+			if !isNested || seen[dir] || len(explicit.At(dir)) > 0 {
+				continue
+			}
+			seen[dir] = true // a directory's first project is its default
+			if isReal := exists(dir) && dev.RealPath(dir) == dir; isReal && app.Agent != root.Agent {
+				apps = append(apps, LeftBehind{dir, app})
+			}
+		}
+	}
+	return apps
+}
+
+// LeftBehindAt returns the innermost of root's LeftBehind apps that contains dir.
+func (ps Projects) LeftBehindAt(root Project, dir string) (innermost LeftBehind, found bool) {
+	for _, app := range ps.LeftBehind(root) {
+		below, err := filepath.Rel(app.Dir, dir)
+		if err == nil && filepath.IsLocal(below) && len(app.Dir) > len(innermost.Dir) {
+			innermost, found = app, true
+		}
+	}
+	return innermost, found
+}
+
+// counterpart returns where the project's directory would be below to, if it is below from.
+func (p Project) counterpart(from, to string) (dir string, isBelow bool) {
+	below, err := filepath.Rel(from, p.Path())
+	return filepath.Join(to, below), err == nil && filepath.IsLocal(below)
+}
+
+// Advice says that the app uses the agent inherited, and how to give it its own.
+func (app LeftBehind) Advice(inherited string) string {
+	return hexrv1.Printable(fmt.Sprintf("%s has no project, so it uses %s, the agent of its root. %s has %s. To use that agent, run `(cd %s && hexrd project link %[4]s)`",
+		app.Dir, inherited, app.Other.Dir, app.Other.Agent, shell.Word(app.Dir)))
+}
