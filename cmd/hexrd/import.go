@@ -72,10 +72,11 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if flags.hide {
 		return importHidden(cmd, file, flags)
 	}
-	variables, err := readVariables(cmd, file)
+	env, err := dotenv.Read(file)
 	if err != nil {
 		return exit.Usagef("%w. Nothing was imported", err)
 	}
+	variables := filledVariables(cmd, env)
 	flags.Replace, flags.Compare = true, !flags.dryRun
 	return withPlan(cmd, variables, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
 		if err := plan.Err(); err != nil {
@@ -83,6 +84,9 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 				err = exit.WrongUsage(err)
 			}
 			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		if note := plan.CopiesNote(env); note != "" {
+			cmd.PrintErrln("hexrd:", note)
 		}
 		if err := showPlan(cmd, plan, flags); err != nil || flags.dryRun {
 			return err
@@ -116,12 +120,8 @@ func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config,
 	})
 }
 
-// readVariables returns the variables of a file that have a value, and prints the warnings.
-func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry, _ error) {
-	env, err := dotenv.Read(file)
-	if err != nil {
-		return nil, err
-	}
+// filledVariables returns the variables of a file that have a value, and prints the warnings.
+func filledVariables(cmd *cobra.Command, env *dotenv.Env) (variables []importer.Entry) {
 	for _, warning := range env.Warnings {
 		cmd.PrintErrln("hexrd:", warning)
 	}
@@ -140,7 +140,7 @@ func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry,
 		variables = append(variables, importer.FromVariable(v))
 	}
 	sayUnfilled(cmd, empty, samples)
-	return variables, nil
+	return variables
 }
 
 // sayUnfilled names the variables without a real value in one line.

@@ -65,6 +65,7 @@ type Env struct {
 
 	sources          []source
 	assigned         map[string]Variable // with the names that are left out, since ${NAME} can use them
+	derived          []derivation        // in the order of their lines
 	size, statements int
 }
 
@@ -85,6 +86,7 @@ func Read(paths ...string) (*Env, error) {
 			return nil, err
 		}
 	}
+	env.warnOfLateOverrides()
 	return env, nil
 }
 
@@ -144,7 +146,8 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 		e.warn(at, "left out, because it has no =. If it continues the line above, join the two")
 		return nil
 	}
-	value, err := e.expand(s.unescaped(), false)
+	inputs := map[string]string{}
+	value, err := e.expand(s.unescaped(), false, inputs)
 	if err != nil {
 		return err
 	}
@@ -157,6 +160,9 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 		return nil
 	}
 	e.assigned[s.name] = Variable{At: at, Name: s.name, Value: value, Flags: cmp.Or(flags, e.assigned[s.name].Flags)}
+	if len(inputs) > 0 {
+		e.derived = append(e.derived, derivation{e.assigned[s.name], inputs})
+	}
 	if !environ.IsName(s.name) {
 		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+
 			"Store the value with `hexrd put PATH`, and pass it with `hexrd run --env NAME=PATH`")

@@ -17,8 +17,9 @@ var (
 )
 
 // expand replaces ${NAME} and ${NAME:-DEFAULT} with an earlier variable, or else with one of this process. python-dotenv can't
-// nest them, so nested ones follow the shell, where an empty variable also gets the default.
-func (e *Env) expand(text string, inDefault bool) (_ string, err error) {
+// nest them, so nested ones follow the shell, where an empty variable also gets the default. expand adds each name that it meets to
+// inputs, with the value that the files give it so far.
+func (e *Env) expand(text string, inDefault bool, inputs map[string]string) (_ string, err error) {
 	var value strings.Builder
 	for text != "" && value.Len() <= maxValue {
 		at := expansion.FindStringSubmatchIndex(text)
@@ -34,12 +35,13 @@ func (e *Env) expand(text string, inDefault bool) (_ string, err error) {
 			}
 		}
 		replacement, set := e.Lookup(name)
+		inputs[name] = replacement
 		if !set {
 			replacement, set = os.LookupEnv(name)
 			e.UsesShell = e.UsesShell || set
 		}
 		if hasDefault && (!set || replacement == "" && (nested || inDefault)) {
-			if replacement, err = e.expand(text[at[4]+len(":-"):end-len("}")], true); err != nil {
+			if replacement, err = e.expand(text[at[4]+len(":-"):end-len("}")], true, inputs); err != nil {
 				return "", err
 			}
 		} else if !set {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/pathkey"
@@ -149,6 +150,25 @@ func Text(b *hexrv1.Binding, between string) string {
 		lines = append(lines, exchangeText(e))
 	}
 	return strings.Join(lines, between)
+}
+
+// Summary is Text for one line. It lists the regions of the first host together, as in https://{us,eu}.api.openai.com/v1.
+func Summary(b *hexrv1.Binding, between string) string {
+	var regions []string
+	for i, t := range b.GetTargets() {
+		region, parent, _ := strings.Cut(t.GetHost(), ".")
+		global := proto.CloneOf(t)
+		if global.Host = parent; i > 0 && proto.Equal(global, b.GetTargets()[0]) {
+			regions = append(regions, region)
+		}
+	}
+	if len(regions) < 2 || len(regions) != len(b.GetTargets())-1 {
+		return Text(b, between)
+	}
+	short := proto.CloneOf(b)
+	short.Targets = short.GetTargets()[:2]
+	short.Targets[1].Host = "{" + strings.Join(regions, ",") + "}." + b.GetTargets()[0].GetHost()
+	return Text(short, between)
 }
 
 // Reaches reports whether a binding has a target on the server of a base URL.
