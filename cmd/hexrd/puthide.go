@@ -49,7 +49,7 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	if note := service.NoteFor(v.Name, proxyModeOf(cmd).SetsBaseURLs()); note != "" {
 		cmd.PrintErrln("hexrd: note:", note)
 	}
-	if !terminal.Confirm("Hide " + v.Name + ", so that nobody can read it and it goes only to " + targets.Text(service.Binding(), " and ") + "? [y/N] ") {
+	if !terminal.Confirm("Hide " + v.Name + ", so that nobody can read it and it goes only to " + targets.Summary(service.Binding(), " and ") + "? [y/N] ") {
 		return nil, nil
 	}
 	if service.NeedsProxyIn(v.Name) {

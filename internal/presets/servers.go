@@ -96,7 +96,7 @@ func ServerURL(value string) string {
 func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 	s, _ := Find(func(s Service) bool { return s.Name == b.GetService() })
 	for _, getenv := range sources {
-		if name := s.OtherServer(getenv); name != "" {
+		if name := s.InRegion(s.Binding(), getenv).OtherServer(getenv); name != "" {
 			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
 				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
@@ -118,6 +118,16 @@ func (s Service) Region(getenv func(string) string) (variable, host string) {
 		}
 	}
 	return "", ""
+}
+
+// InRegion returns the service with the host of its Region first, so that base URLs lead there. It returns the service unchanged
+// if the variables select no region, or one that the binding lacks.
+func (s Service) InRegion(b *hexrv1.Binding, getenv func(string) string) Service {
+	_, host := s.Region(getenv)
+	if i := slices.IndexFunc(b.GetTargets(), func(t *hexrv1.Target) bool { return t.GetHost() == host }); i >= 0 {
+		s.Targets = slices.Concat(b.GetTargets()[i:i+1], s.Targets)
+	}
+	return s
 }
 
 // OwnBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.

@@ -54,3 +54,25 @@ func TestRegionThatAnOlderBindingLacks(t *testing.T) {
 		t.Errorf("got %v, want the advice to put the key again", err)
 	}
 }
+
+func TestBaseURLInARegion(t *testing.T) {
+	s, _ := Of("OPENAI_API_KEY")
+	older := s.Binding()
+	older.Targets = older.Targets[:1]
+	at := func(url string) func(string) string {
+		return func(name string) string { return map[string]string{"OPENAI_BASE_URL": url}[name] }
+	}
+	eu := at("https://eu.api.openai.com/v1")
+	if err := Misdirected(s.Binding(), eu); err != nil {
+		t.Error(err)
+	}
+	if err := Misdirected(older, eu); err == nil || !strings.Contains(err.Error(), "--broker openai") {
+		t.Errorf("got %v, want the advice to put the key again", err)
+	}
+	if err := Misdirected(s.Binding(), at("https://eu.api.openai.com.example/v1")); err == nil {
+		t.Error("another server counts as a region")
+	}
+	if s.InRegion(older, eu).OwnBase(eu) == "" {
+		t.Error("the base URL leads to a region that the binding lacks")
+	}
+}

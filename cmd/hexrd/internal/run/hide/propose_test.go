@@ -6,12 +6,15 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/net/websocket"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/fsm/binding"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
@@ -178,4 +181,21 @@ func TestHostThatTheBrokerCannotReach(t *testing.T) {
 	w := watch(t, &hexrv1.SecretInfo{Path: "A_KEY"}, value, "127.0.0.2/32")
 	w.send(w.pinned, "a.test/"+bearer)
 	w.expect("", "resolves to a private address")
+}
+
+func TestGatewayFitsBesideAPreset(t *testing.T) {
+	t.Parallel()
+	for _, service := range presets.All {
+		k := &key{SecretInfo: &hexrv1.SecretInfo{Binding: service.Binding()}}
+		last := service.Targets[len(service.Targets)-1]
+		o := &observer{uses: map[*key]map[string]*use{k: {last.GetHost(): {}}}}
+		for _, added := range [][]*hexrv1.Target{{{Host: "a.test"}}, {{Host: "a.test"}, {Host: "b.test"}}} {
+			offers := []offer{{targets: added}}
+			got := putOptions(k, offers, o.surplus(k, offers)).Binding.GetTargets()
+			keepsUsed := got[0] == service.Targets[0] && slices.Contains(got, last)
+			if want := min(len(service.Targets)+len(added), binding.MaxTargets); len(got) != want || !keepsUsed {
+				t.Errorf("%s with %d more: %v", service.Name, len(added), got)
+			}
+		}
+	}
 }

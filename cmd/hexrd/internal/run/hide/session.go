@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
@@ -158,12 +159,17 @@ func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
 	if len(approved) == 0 {
 		return nil
 	}
+	surplus := s.observer.surplus(p.key, approved)
+	if len(surplus) > 0 {
+		s.say("%s", s.row(p.key, fmt.Sprintf("a binding holds %d targets, so this removes %s, which the run did not use",
+			binding.MaxTargets, targets.Text(&hexrv1.Binding{Targets: surplus}, " and "))))
+	}
 	if p.hidden() {
 		if p.value, err = s.askValue(p.key); p.value == "" {
 			return err
 		}
 	}
-	if err := s.store.put(ctx, p.key, approved); err != nil {
+	if err := s.store.put(ctx, p.key, approved, surplus); err != nil {
 		return err
 	}
 	if s.hidden = append(s.hidden, p.key); len(declined) > 0 {

@@ -161,7 +161,7 @@ func (w *watched) expect(flags, says string) {
 	w.stop()
 	p, got := w.propose(w.keys[0]), ""
 	if len(p.offers) > 0 {
-		got = strings.TrimSuffix(strings.TrimPrefix(comment(putOptions(p.key, p.offers).Binding), "# hexrd: "), " --lead")
+		got = strings.TrimSuffix(strings.TrimPrefix(comment(putOptions(p.key, p.offers, nil).Binding), "# hexrd: "), " --lead")
 	}
 	var said strings.Builder
 	s := &Session{cfg: Config{Log: &said}, keys: w.keys, observer: w.observer}
