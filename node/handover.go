@@ -16,10 +16,12 @@ import (
 )
 
 const (
-	// catchUpTimeout is how long a successor may take to get what the log held when it was asked.
+	// catchUpTimeout is how long a successor may take to get the entries that the leader's log held when the transfer began.
+	// The leader still serves calls during that time.
 	catchUpTimeout = 2 * time.Second
-	// stepTimeout bounds each of the three steps that hold up callers: the entry in progress finishes, the successor gets the last
-	// entries, and its election deposes this node. So a transfer that fails holds them up for at most 3 s.
+	// stepTimeout bounds each of the three steps during which callers must wait. First the entry in progress finishes, then the
+	// successor gets the last entries, and then the successor's election deposes this node. So even a transfer that fails makes
+	// callers wait for at most 3 s.
 	stepTimeout   = time.Second
 	handOverPause = 10 * time.Millisecond
 )
@@ -29,7 +31,7 @@ var (
 	errTransferTimedOut = notHandedOver("timed out; try again")
 )
 
-// notHandedOver: the successor did not take over. why also says what to do.
+// notHandedOver returns the error of a transfer that failed. why gives the cause, and says what the operator can do.
 func notHandedOver(why string) error {
 	return errNotHandedOver.With(errNotHandedOver.Message + ": " + why)
 }
@@ -51,16 +53,18 @@ func (l leadership) isOver() bool {
 	return l.raft.State() != raft.Leader || l.raft.CurrentTerm() != l.term
 }
 
-// Transfer hands leadership to a voter, or with an empty ID to the one that succession.Best chooses. A transfer needs neither this
-// node's disk nor incoming connections.
+// Transfer hands leadership to the voter with that ID. If the ID is empty, succession.Best chooses the voter. A transfer works even
+// if this node's disk hangs, or if no other node can connect to this one.
 //
-// Raft's own transfer refuses all entries until its target has them all, and may do so for good if the target is down. Transfer asks the
-// target first. Entries then wait for at most 3 s, while the target gets the last ones and stands for election (Raft, section 3.10). If
-// it does not lead by then, this node appends again. A target whose disk is that slow then loses its election, and may still depose this
-// node with its new term.
+// Transfer does not use raft's own transfer. That one refuses new entries until the successor has the whole log, and may refuse them
+// forever if the successor is down. Instead, Transfer first checks that the successor answers and has caught up. It then holds back
+// new entries for at most 3 s, while the successor gets the last entries and campaigns (Raft, section 3.10).
 //
-// If leadership moves first for another reason, Transfer starts no election. It then succeeds only with an empty ID. Otherwise it
-// returns refusal.NoLeader, and the caller must ask the next leader.
+// If the successor has not taken over by then, this node appends entries again. A successor whose disk is that slow then lacks the
+// new entries, and loses its election. Its higher term may still depose this node.
+//
+// If this node loses leadership for another reason during the transfer, Transfer starts no election. With an empty ID it then returns
+// nil, since any new leader will do. With an ID it returns refusal.NoLeader, and the caller must ask the next leader.
 func (h *handover) Transfer(ctx context.Context, id string) error {
 	r, err := h.members.asLeader()
 	if err != nil || id == h.members.self {
@@ -92,13 +96,13 @@ func (h *handover) transfer(ctx context.Context, own leadership, id string) erro
 	if err := h.awaitLog(ctx, stepTimeout, own, to); err != nil {
 		return err
 	}
-	if to, err = h.successor(ctx, to.GetId()); err != nil { // one of the last entries may have removed it
+	if to, err = h.successor(ctx, to.GetId()); err != nil { // one of the last entries may have removed that voter
 		return err
 	}
 	return h.handOver(ctx, own, to)
 }
 
-// successor returns the voter with an ID, or without an ID the best one.
+// successor returns the voter with that ID. If the ID is empty, it returns the best voter that answers.
 func (h *handover) successor(ctx context.Context, id string) (*fsmpb.Server, error) {
 	if id == "" {
 		id = succession.Best(h.askVoters(ctx)).ID
@@ -113,7 +117,8 @@ func (h *handover) successor(ctx context.Context, id string) (*fsmpb.Server, err
 	return to, nil
 }
 
-// askVoters gives the other voters one tick to come as far as this node is now, and then asks them.
+// askVoters returns the status of the other voters. It first notes this node's own status and waits for one tick, so that a healthy
+// voter has time to reach the noted indexes.
 func (h *handover) askVoters(ctx context.Context) []succession.Answer {
 	own := h.own()
 	others, _ := h.members.otherVoters()
@@ -123,15 +128,17 @@ func (h *handover) askVoters(ctx context.Context) []succession.Answer {
 	return asAnswers(h.peers.askRunning(ctx, others...), own)
 }
 
-// awaitLog waits until a node has all that the log holds now. It returns refusal.NoLeader once this node has been deposed: raft obeys a
-// request to stand for election from any sender and in any term, so a late one would depose the next leader.
+// awaitLog waits until the successor has every entry that this node's log holds now.
+//
+// It returns refusal.NoLeader if this node has been deposed, which ends the transfer. Raft obeys a request to campaign from any sender
+// and in any term. So if a deposed node still sent that request, the successor's election would depose the next leader.
 func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, own leadership, to *fsmpb.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	index, why := own.raft.LastIndex(), "is unreachable; start it, or choose another voter"
 	for {
 		status, err := h.peers.Status(ctx, to.GetId(), to.GetAddress())
-		if own.isOver() || status.Term > own.term { // a leader that waits for its disk is late to learn of a newer term
+		if own.isOver() || status.Term > own.term { // a leader that waits for its disk may not know of a newer term yet
 			return refusal.NoLeader
 		}
 		if err == nil && status.LastIndex >= index {
@@ -146,8 +153,8 @@ func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, own lead
 	}
 }
 
-// handOver makes a node a candidate, and waits until this one no longer leads, or leads again: another one may hand
-// leadership back within moments.
+// handOver tells the successor to campaign, and waits until this node's term as leader is over. It compares terms as well as raft's
+// state, because the successor may hand leadership back within moments. This node then leads again, but in a later term.
 func (h *handover) handOver(ctx context.Context, own leadership, to *fsmpb.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()

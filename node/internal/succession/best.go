@@ -8,8 +8,8 @@ import (
 	"github.com/hexrdev/hexrd/node/internal/disktime"
 )
 
-// Best returns the voter that should lead next, or the zero Voter if there are no answers. It is for a leader that must go, so it takes
-// a voter with a wrong clock if there is no other.
+// Best returns the voter that should lead next, or the zero Voter if there are no answers. It is for a leader that must hand over
+// in any case. So if every voter that answered has a wrong clock, Best still returns one of them.
 func Best(answers []Answer) Voter {
 	if onTime := where(answers, hasRightClock(answers)); len(onTime) > 0 {
 		return bestOf(onTime)
@@ -17,8 +17,8 @@ func Best(answers []Answer) Voter {
 	return bestOf(answers)
 }
 
-// bestOf ignores clocks. Among the voters that match the leader, it prefers those with room, and then the quicker disk. If none does,
-// it takes the longest log.
+// bestOf chooses a successor without looking at clocks. If some voters could take over at once (see matchesLeader), it returns the
+// one of them with the best disk. Otherwise it returns the voter with the longest log.
 func bestOf(answers []Answer) Voter {
 	if len(answers) == 0 {
 		return Voter{}
@@ -31,7 +31,8 @@ func bestOf(answers []Answer) Voter {
 	}).Voter
 }
 
-// compareDisks puts the better disk first. Slow comes before the delay, so the ranking agrees with the warnings of `hexrd status`.
+// compareDisks puts the better disk first. It compares the shortage of space, and then the speed. For the speed, Times.Slow counts
+// before Times.Delay, because `hexrd status` bases its warning about a slow disk on Slow, and the ranking should agree with it.
 func compareDisks(a, b Answer) int {
 	x, y := a.assumedTimes(), b.assumedTimes()
 	return cmp.Or(
@@ -43,7 +44,8 @@ func compareDisks(a, b Answer) int {
 	)
 }
 
-// assumedTimes fills in what an earlier release does not report. Its disk then ranks after a quick one, and before a slow one.
+// assumedTimes returns the voter's disk times, with assumed values for those that an older release does not report. The values are
+// chosen so that such a voter ranks after a disk that is known to be quick, and before a disk that is known to be slow.
 func (v Voter) assumedTimes() disktime.Times {
 	times := v.Disk
 	times.Latest = cmp.Or(times.Latest, 100*time.Millisecond)

@@ -8,8 +8,9 @@ import (
 // Tick is the time between two calls of Decide.
 const Tick = 100 * time.Millisecond
 
-// An election costs about ten log writes, and any symptom is worth an election of 1 s. If the followers' writes take 300 ms, it takes
-// 3 s, so the symptom must first last 2 s. That way, one stall causes no longer outage than itself.
+// An election stops all calls for about ten of the followers' log writes. If that is less than 1 s, a sick leader hands over at once.
+// But if each write takes 300 ms, the election takes 3 s, which is worse than a short stall of the leader. So the leader hands over
+// only after it has been sick for 2 s: the election's cost, less one second.
 const (
 	electionWrites = 10
 	quickElection  = time.Second
@@ -20,39 +21,40 @@ type Facts struct {
 	Self   Voter
 	Voters int // how many there are, including this node
 
-	Entry          uint64        // identifies the entry in progress; 0: there is none
-	StuckAfter     time.Duration // how long one entry may take
-	Reached        bool          // a follower has called since the last tick
-	UnreachedAfter time.Duration // how long no follower may call
+	Entry          uint64        // identifies the log entry that the leader is working on; 0: there is none
+	StuckAfter     time.Duration // how long one entry may take before it counts as stuck
+	Reached        bool          // a follower has called this node since the last tick
+	UnreachedAfter time.Duration // how long the leader may go without such a call before it counts as unreachable
 
-	CPUDelay time.Duration // like Self.Disk.Delay, but of long waits for a processor
+	CPUDelay time.Duration // the time recently spent in long waits for a processor, added up in the same way as Self.Disk.Delay
 
 	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
 
-	MajorityShortage int      // a majority of the voters has at most this Voter.Shortage
-	Survey           []Answer // always there, but seconds old: enough to find a symptom, but not to choose a successor
+	MajorityShortage int      // the Voter.Shortage of a majority of the voters is this or lower
+	Survey           []Answer // from the regular poll of the voters; recent enough to find a symptom, but not to choose a successor
 
-	Answers  []Answer // each voter's latest since the symptom began
-	AskedAll bool     // since then, each voter has answered or failed to
+	Answers  []Answer // each voter's latest answer since the symptom began
+	AskedAll bool     // since the symptom began, the request to each voter has either been answered or failed
 }
 
 func (f Facts) majority() int { return f.Voters/2 + 1 }
 
-// canBeReplaced is false with one or two voters, since every quorum needs this node anyway.
+// canBeReplaced reports whether this node leads, and the other voters could form a quorum without it. With one or two voters, every
+// quorum needs this node, so a sick node would hold up the cluster as a follower too.
 func (f Facts) canBeReplaced() bool { return f.Self.Leads && f.Voters > f.majority() }
 
-// Decision is empty for a healthy leader and for a follower. A leader with a symptom but no successor stays, and must ask the other
-// voters for the next tick's Facts.Answers.
+// Decision is the result of Decide. It is empty for a healthy leader and for a follower. If it has a symptom but no successor, the
+// node stays leader for now. The node must then ask the other voters for their status, and pass it in Facts.Answers at the next tick.
 type Decision struct {
 	Why       Symptom
 	Successor string
 }
 
-// Decide says whether a node should hand over now, and why. It takes the memory that it returned one Tick earlier.
+// Decide says whether a node should hand over now, and why. The caller passes the Memory that Decide returned one Tick earlier.
 func Decide(m Memory, f Facts) (Memory, Decision) {
 	m.advance(f)
 	why := None
-	if m.owesSnapshot(f) { // also with two voters, which is what three are while one is replaced
+	if m.owesSnapshot(f) { // this applies to two voters too: a cluster of three has only two while a member is being replaced
 		if to := snapshotSender(f); to != "" {
 			m.nextTry = m.now + retryAfter
 			return m, Decision{NoSnapshot, to}
@@ -79,7 +81,9 @@ func Decide(m Memory, f Facts) (Memory, Decision) {
 	return m, Decision{Why: why}
 }
 
-// healthierVoter returns "" unless a majority without the leader would serve better, and its election is worth the time.
+// healthierVoter returns the successor for a sick leader, or "" if the leader should stay. A hand-over needs two things. The other
+// voters must include a majority that would serve better than the leader. And the leader must have been sick for long enough to
+// justify the time that this majority needs for an election (see electionWrites).
 func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 	healthy := where(f.Answers, matchesLeader)
 	if why == SlowerDisk {
@@ -95,18 +99,19 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 	}
 	candidates := where(electors, hasRightClock(f.Answers))
 	isStuck := why == StuckEntry || why == StuckWrite
-	if ahead := where(candidates, hasAppliedMore); isStuck && len(ahead) > 0 { // another store may hang at the same entry
+	if ahead := where(candidates, hasAppliedMore); isStuck && len(ahead) > 0 { // a voter that has applied no more may hang at the same entry
 		candidates = ahead
 	}
 	best := bestOf(candidates)
-	if why == SlowerDisk && best.Disk.Slow > 0 { // the disks stall in turn, and leadership would circle
+	if why == SlowerDisk && best.Disk.Slow > 0 { // that disk has slow writes too, so leadership would go round in circles
 		return ""
 	}
 	return best.ID
 }
 
-// roomierVoter needs no healthy majority, since a leader that is only low on space still counts towards the next quorum.
-// It waits for all answers, or else the first one would win.
+// roomierVoter returns a successor that is less short of disk space than the leader, or "". Unlike healthierVoter, it does not
+// require a healthy majority among the others: a node that is only low on space still counts towards the next leader's quorum.
+// It waits until all voters have answered or failed to. Otherwise it would choose the first voter that answers, instead of the best.
 func roomierVoter(f Facts) string {
 	if !f.AskedAll {
 		return ""
@@ -115,8 +120,11 @@ func roomierVoter(f Facts) string {
 	return bestOf(where(roomier, hasRightClock(f.Answers))).ID
 }
 
-// snapshotSender needs no healthy majority either. Leadership cannot circle, because a voter that has failed to send a snapshot says so
-// from then on, and because one that would hand back for its lack of space is left out.
+// snapshotSender returns a successor that can send the snapshot that this leader cannot, or "". Like roomierVoter, it does not
+// require a healthy majority among the others.
+//
+// It leaves out two kinds of voter, so that leadership cannot go round in circles. One has itself failed to send a snapshot, and
+// reports that in its status. The other is so short of disk space that it would hand leadership back for that reason.
 func snapshotSender(f Facts) string {
 	if !f.AskedAll {
 		return ""

@@ -1,9 +1,10 @@
 package succession
 
-// Symptom says why a leader should hand over, in the words of its log.
+// Symptom says why a leader should hand over. Its text appears in the node's log messages.
 type Symptom string
 
-// The symptoms. An entry can also wait for the followers, the store or the CPU, so only StuckWrite blames the disk for that.
+// The symptoms. A stuck entry may be waiting for the leader's disk, but also for the followers, the store or the CPU. So there are two
+// symptoms for it: StuckWrite if the leader's own writes are slow, and StuckEntry if they are not.
 const (
 	None       Symptom = ""
 	StuckWrite Symptom = "an entry is stuck, and writes to the raft log are slow; check the data disk"
@@ -14,7 +15,8 @@ const (
 	NoSnapshot Symptom = "a follower needs a snapshot, but this node is too damaged to send one"
 )
 
-// sickness returns the leader's worst symptom other than LowSpace and NoSnapshot, unless that symptom must wait after a hand-over.
+// sickness returns the leader's worst symptom, apart from LowSpace and NoSnapshot, which have their own rules. It ignores all symptoms
+// for retryAfter after the leader has tried to hand over, and SlowerDisk for slowerHold after a successful hand-over.
 func (m *Memory) sickness(f Facts) Symptom {
 	stuck := m.stuckFor >= f.StuckAfter
 	switch {
@@ -32,17 +34,21 @@ func (m *Memory) sickness(f Facts) Symptom {
 	return None
 }
 
-// lacksCPU reports whether waits for a processor explain much of the disk's delay. A write includes such waits, and a successor would
-// have them too once it had the leader's work.
+// lacksCPU reports whether waits for a processor could explain at least half of the disk's delay. The measured time of a write
+// includes such waits, so a busy leader's disk can look slow. A hand-over would not help then: the successor would get the leader's
+// work, and wait for a processor just as long.
 func (f Facts) lacksCPU() bool { return 2*f.CPUDelay >= f.Self.Disk.Delay }
 
-// lacksSpace reports whether another leader would refuse fewer calls. Any leader refuses what a majority has no room for.
+// lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then would another leader refuse
+// fewer calls, because every leader refuses the calls for which a majority has no room.
 func (m *Memory) lacksSpace(f Facts) bool {
 	return m.now >= m.nextTryIfFull && f.Self.Shortage > f.MajorityShortage
 }
 
-// owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send. Damage alone is no symptom: leaders make no
-// backups, so a damaged node must be able to lead while the only readable one is backed up.
+// owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send.
+//
+// Damage alone is no symptom, because a damaged node sometimes has to lead. Backups are taken from followers. So if just one node is
+// still readable, a damaged node must lead while the operator takes a backup from the readable one.
 func (m *Memory) owesSnapshot(f Facts) bool {
 	refused := f.Self.CannotSendSnapshot && f.RefusedSnapshotIn == f.Self.Term
 	return f.Self.Leads && refused && m.now >= m.nextTry
