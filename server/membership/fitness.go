@@ -21,8 +21,9 @@ const (
 
 // notKeepingUpWithinLease returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
 //
-// It applies the test of package standing to a new entry, and allows only a leader's lease for it. Every call would wait for a slower
-// server. And up to 0.7.0, a server answers no heartbeat while it syncs, so a leader that needed it would step down at every write.
+// It applies the test of package standing to a new entry. A server must store that entry within node.DefaultLease (500 ms), which is
+// half of a leader's lease. If the quorum needed a slower server, every call would wait for that server. And a server of release 0.7.0
+// or earlier answers no heartbeat while it syncs, so a leader that needed it could lose its lease and step down at every write.
 func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
 	why := map[string]string{}
 	unproven := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
