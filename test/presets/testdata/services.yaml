@@ -46,6 +46,9 @@ assemblyai:
   clients:
     - python: assemblyai
       call: import assemblyai; assemblyai.Transcriber().transcribe("https://a.example/a")
+    - python: assemblyai
+      host: api.eu.assemblyai.com
+      call: import assemblyai; assemblyai.settings.base_url = "https://api.eu.assemblyai.com"; assemblyai.Transcriber().transcribe("https://a.example/a")
     - node: assemblyai
       call: 'import { AssemblyAI } from "assemblyai"; await new AssemblyAI({ apiKey: key }).transcripts.transcribe({ audio: "https://a.example/a" })'
 
@@ -315,12 +318,19 @@ openai:
       call: import openai; openai.OpenAI().chat.completions.create(**chat)
     - node: openai
       call: import OpenAI from "openai"; await new OpenAI().chat.completions.create(chat)
+    - python: openai
+      host: eu.api.openai.com
+      proxy: true
+      call: import openai; openai.OpenAI(data_residency="eu").chat.completions.create(**chat)
 
 openrouter:
   host: openrouter.ai
   clients:
     - python: openrouter
       call: from openrouter import OpenRouter; client = OpenRouter(api_key=key); client.chat.send(**chat)
+    - python: openrouter
+      host: eu.openrouter.ai
+      call: from openrouter import OpenRouter; client = OpenRouter(api_key=key, server_url="https://eu.openrouter.ai/api/v1"); client.chat.send(**chat)
     - node: "@openrouter/sdk"
       call: 'import { OpenRouter } from "@openrouter/sdk"; await new OpenRouter({ apiKey: key }).chat.send({ chatRequest: chat })'
 
