@@ -50,6 +50,10 @@ bench-failover: FAILOVERS ?= 100
 bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into test/bench/RESULTS.md (needs root, haproxy and iptables)
 	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-failover.json
 
+.PHONY: bench-faults
+bench-faults: bench-tables $(VENV)/sdk ## Time both clients' calls with a damaged disk and without a quorum, into test/bench/RESULTS.md
+	$(TOOLS)/bench-tables faults --rounds 3 --python $(VENV)/bin/python --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/bench-faults.json $(FLAGS)
+
 # The nodes of a fleet have fixed addresses behind one name.
 FLEET = $(ISOLATED) sh -c 'mount --bind test/bench/replicas/hosts /etc/hosts && exec "$$@"' sh $(TOOLS)/bench-tables
 FLEET_REPORT = --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/$@.json $(FLAGS)

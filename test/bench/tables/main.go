@@ -23,7 +23,8 @@ func main() {
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of test/bench/RESULTS.md"}
 	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
 		newBalancerCommand(), newCallersCommand(), newStartCommand(), newReleaseCommand(), newReleaseKVCommand(),
-		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand(), newAuditCommand(), newOverloadCommand())
+		newCatchUpCommand(), newVaultCommand(), newFleetCommand(), newLoneCommand(), newAuditCommand(), newOverloadCommand(),
+		newFaultsCommand(), newFaultWorkerCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)
