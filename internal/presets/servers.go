@@ -109,15 +109,26 @@ func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 
 // Region returns a variable that selects one of the service's hosts other than the first, and that host. Both may be empty.
 func (s Service) Region(getenv func(string) string) (variable, host string) {
-	if s.PerCustomer() || s.Git { // their other hosts are no regions
-		return "", ""
-	}
 	for _, name := range s.ServerVariables() {
-		if u, err := url.Parse(ServerURL(getenv(name))); err == nil && s.Owns(u.Hostname()) && u.Hostname() != s.Targets[0].GetHost() {
-			return name, u.Hostname()
+		if host := s.RegionOf(ServerURL(getenv(name))); host != "" {
+			return name, host
 		}
 	}
 	return "", ""
+}
+
+// RegionOf returns the host that a URL leads to, if that is one of the service's hosts other than the first. As in Route, the URL
+// may lead there through an outer `hexrd run`.
+func (s Service) RegionOf(base string) (host string) {
+	if s.PerCustomer() || s.Git { // their other hosts are no regions
+		return ""
+	}
+	for i, t := range s.Targets {
+		if _, leads := (Service{Targets: s.Targets[i:]}).Route(base); leads && t.GetHost() != s.Targets[0].GetHost() {
+			return t.GetHost()
+		}
+	}
+	return ""
 }
 
 // InRegion returns the service with the host of its Region first, so that base URLs lead there. It returns the service unchanged

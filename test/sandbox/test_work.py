@@ -33,7 +33,7 @@ def test_openai_and_vault_get(sh: User) -> None:
 def test_one_line_says_what_is_allowed(sh: User) -> None:
     _, line = sh.notices("hexrd run --reach docs.test,localhost:6379 -- true").splitlines()
     assert line.startswith(f"hexrd: sandbox: can write ~/{sh.directory.name}, a private home and /tmp; can reach ")
-    assert "localhost:6379, api.github.com, api.githubcopilot.com, api.openai.com" in line
+    assert "localhost:6379, ae.api.openai.com, api.github.com, api.githubcopilot.com, api.openai.com" in line
     assert "docs.test" in line
 
 

@@ -37,8 +37,12 @@ func (ps Projects) LeftBehind(root Project) (apps []LeftBehind) {
 	return apps
 }
 
-// LeftBehindAt returns the innermost of root's LeftBehind apps that contains dir.
+// LeftBehindAt returns the innermost of root's LeftBehind apps that contains dir. A worktree inside root's directory inherits its
+// agent without a link, and counts as a checkout of its own.
 func (ps Projects) LeftBehindAt(root Project, dir string) (innermost LeftBehind, found bool) {
+	if around := WorktreesAround(dir); len(around) > 0 && filepath.Dir(around[0].Common) == root.Path() {
+		root.Dir = around[0].Root
+	}
 	for _, app := range ps.LeftBehind(root) {
 		below, err := filepath.Rel(app.Dir, dir)
 		if err == nil && filepath.IsLocal(below) && len(app.Dir) > len(innermost.Dir) {

@@ -30,23 +30,30 @@ func (d derivation) inputNames() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.inputs)), func(name string) bool { return !environ.IsName(name) })
 }
 
-// warnOfLateOverrides warns of each variable that was built from a value which a later file changes, directly or through others.
-func (e *Env) warnOfLateOverrides() {
+// MissedOverrides warns of each of e's variables that was built from a value which another file in later changes, directly or
+// through others. later may be e itself. It skips the variables that later replaces, and those for which isInUse is false.
+func (e *Env) MissedOverrides(later *Env, isInUse func(Variable) bool) (warnings []Warning) {
 	missed := map[string]Variable{} // by the name of the variable that does not get it
 	for _, d := range e.derivations() {
+		last, set := later.assigned[d.Name]
+		if isReplaced := set && last != d.Variable; isReplaced || !isInUse(d.Variable) {
+			continue
+		}
 		for _, name := range d.inputNames() {
 			override, found := missed[name]
-			if now, set := e.assigned[name]; set && now.Value != d.inputs[name] {
+			if now, set := later.assigned[name]; set && now.Value != d.inputs[name] {
 				override, found = now, now.At.File != d.At.File // within one file, the author sees the order
 			}
 			if found {
 				missed[d.Name] = override
-				e.warn(d.At, fmt.Sprintf("%s is built from the %s of this file, and not from the one in %s. To use that one, repeat this line at the end of %s",
-					d.Name, override.Name, override.At, hexrv1.Printable(override.At.File)))
+				warnings = append(warnings, Warning{d.At, fmt.Sprintf(
+					"%s is built from the %s of this file, and not from the one in %s. To use that one, repeat this line at the end of %s",
+					d.Name, override.Name, override.At, hexrv1.Printable(override.At.File))})
 				break
 			}
 		}
 	}
+	return warnings
 }
 
 // CopiesNote returns one line that names the secrets which a ${NAME} has copied into other variables, or "". isStored and isSecret

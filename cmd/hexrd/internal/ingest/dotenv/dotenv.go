@@ -86,7 +86,7 @@ func Read(paths ...string) (*Env, error) {
 			return nil, err
 		}
 	}
-	env.warnOfLateOverrides()
+	env.Warnings = append(env.Warnings, env.MissedOverrides(env, func(Variable) bool { return true })...)
 	return env, nil
 }
 

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -117,11 +118,20 @@ func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *
 // consent returns the host, if any, that the user must allow before a key that is stored as readable is hidden. An earlier
 // hexrd may have left it readable because it did not know the variable, or the region that the file names.
 func (p planner) consent(service presets.Service, name string) []string {
-	if _, host := service.Region(p.env.Get); host != "" {
+	if host := p.regionInFile(service); host != "" {
 		return []string{host}
 	}
 	if service.Name == "" || presets.IsOriginal(name) {
 		return nil
 	}
 	return []string{service.Targets[0].GetHost()}
+}
+
+// regionInFile returns a regional host of the service that any of the file's variables names, or "".
+func (p planner) regionInFile(service presets.Service) string {
+	_, host := service.Region(p.env.Get)
+	for _, v := range p.env.Variables() {
+		host = cmp.Or(host, service.RegionOf(v.Value))
+	}
+	return host
 }

@@ -51,14 +51,10 @@ func (f *Files) withdraw(files []string) error {
 		return fmt.Errorf("--file %s: the secret is %w. Use a path from `hexrd list` after the =", files[0], client.ErrNotFound)
 	}
 	for _, file := range files {
-		if !f.stale[file] {
+		if err := os.Remove(file); err == nil || errors.Is(err, os.ErrNotExist) {
 			_, _ = fmt.Fprintf(f.log, "hexrd: the secret for %s no longer exists\n", file)
-		}
-		err := os.Remove(file)
-		if errors.Is(err, os.ErrNotExist) {
-			err = nil
-		}
-		if err := f.settle(file, err); err != nil {
+			delete(f.stale, file)
+		} else if err := f.settle(file, err); err != nil {
 			return err
 		}
 	}
