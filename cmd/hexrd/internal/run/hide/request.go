@@ -18,6 +18,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
+// maxTargets is how many targets a cluster accepts in one binding.
+const maxTargets = binding.MaxTargets
+
 // call is a watched request with a key, beside what the broker would make of it if the key were hidden. The broker's code says
 // what would change, and this package only judges whether the program would notice.
 type call struct {

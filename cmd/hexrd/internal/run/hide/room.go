@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -18,7 +17,7 @@ func (o *observer) surplus(k *key, offers []offer) (surplus []*hexrv1.Target) {
 		count += len(offered.targets)
 	}
 	for _, t := range slices.Backward(k.GetBinding().GetTargets()) {
-		if count-len(surplus) > binding.MaxTargets && isFurtherPresetTarget(t) && o.uses[k][t.GetHost()] == nil {
+		if count-len(surplus) > maxTargets && isFurtherPresetTarget(t) && o.uses[k][t.GetHost()] == nil {
 			surplus = append(surplus, t)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
-	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
@@ -162,7 +161,7 @@ func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
 	surplus := s.observer.surplus(p.key, approved)
 	if len(surplus) > 0 {
 		s.say("%s", s.row(p.key, fmt.Sprintf("a binding holds %d targets, so this removes %s, which the run did not use",
-			binding.MaxTargets, targets.Text(&hexrv1.Binding{Targets: surplus}, " and "))))
+			maxTargets, targets.Text(&hexrv1.Binding{Targets: surplus}, " and "))))
 	}
 	if p.hidden() {
 		if p.value, err = s.askValue(p.key); p.value == "" {
