@@ -71,6 +71,16 @@ func newByHand(t *testing.T, cas []*testcluster.Authority, svid func(n *handNode
 	return b
 }
 
+// newWithOneCA is newByHand for nodes whose SVIDs come from one CA, and last for life.
+func newWithOneCA(t *testing.T, life time.Duration) (*byHand, *testcluster.Authority) {
+	t.Helper()
+	ca := testcluster.NewAuthority(t)
+	return newByHand(t, []*testcluster.Authority{ca}, func(n *handNode) {
+		ca.WriteSVID(n.dir, "/hexr/node/"+n.id, life)
+		testcluster.WriteBundle(t, filepath.Join(n.dir, "bundle.pem"), ca)
+	}), ca
+}
+
 // start runs the node's program until it is healthy, and ends it with the test.
 func (b *byHand) start(n *handNode) {
 	b.t.Helper()

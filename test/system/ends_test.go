@@ -178,11 +178,7 @@ func (r *readers) count(which func(error) bool) (n int) {
 func TestRenewalUnderLoad(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
-	ca := testcluster.NewAuthority(t)
-	b := newByHand(t, []*testcluster.Authority{ca}, func(n *handNode) {
-		ca.WriteSVID(n.dir, "/hexr/node/"+n.id, time.Minute)
-		testcluster.WriteBundle(t, filepath.Join(n.dir, "bundle.pem"), ca)
-	})
+	b, ca := newWithOneCA(t, time.Minute)
 	for _, n := range b.nodes {
 		if _, err := b.client(handBot, n.addr).Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 			t.Fatal(err)

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -18,11 +17,7 @@ import (
 func TestAccessesOfAPausedNode(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
-	ca := testcluster.NewAuthority(t)
-	b := newByHand(t, []*testcluster.Authority{ca}, func(n *handNode) {
-		ca.WriteSVID(n.dir, "/hexr/node/"+n.id, time.Hour)
-		testcluster.WriteBundle(t, filepath.Join(n.dir, "bundle.pem"), ca)
-	})
+	b, _ := newWithOneCA(t, time.Hour)
 	op := b.client("/hexr/operator/ann", b.nodes[0].addr, b.nodes[1].addr, b.nodes[2].addr)
 	paused, others := b.nodes[1], []*handNode{b.nodes[0], b.nodes[2]}
 	for _, c := range []struct {

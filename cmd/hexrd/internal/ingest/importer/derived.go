@@ -1,12 +1,9 @@
 package importer
 
 import (
-	"path/filepath"
-
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // CopiesNote returns one line that names the plan's secrets which env copies into others of them, or "".
@@ -36,8 +33,7 @@ func (p planner) sayMissedOverrides() {
 	var earlier dotenv.Env
 	for _, file := range project.Files {
 		if !p.isAmong(p.paths, file) {
-			text, _ := textfile.ReadRegular(filepath.Join(project.Path(), file)) // it may be gone
-			_ = earlier.Parse(file, text)                                        // its own import reports mistakes
+			addProjectFile(&earlier, project, file)
 		}
 	}
 	isStored := func(v dotenv.Variable) bool {

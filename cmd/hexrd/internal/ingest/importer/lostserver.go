@@ -2,7 +2,6 @@ package importer
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // A gateway's URL is stored, and outlives its line in a rewritten file. A key that is pasted later may be for another server.
@@ -53,8 +51,7 @@ func isChanged(key dotenv.Variable, stored calls.Stored, devDir string) bool {
 func isInFiles(name string, project devproject.Project) bool {
 	var env dotenv.Env
 	return slices.ContainsFunc(slices.Concat(project.Files, project.Rewritten), func(file string) bool {
-		text, _ := textfile.ReadRegular(filepath.Join(project.Path(), file)) // it may be gone
-		_ = env.Parse(file, text)                                            // its own import reports mistakes
+		addProjectFile(&env, project, file)
 		return env.Get(name) != "" || slices.ContainsFunc(env.Commented(), func(v dotenv.Variable) bool { return v.Name == name })
 	})
 }
