@@ -1,0 +1,11 @@
+package dev
+
+// hexrd's own commands use these names in the dev cluster.
+const (
+	// ImportBroker is the name of the broker as which an import reads a hidden key. Such a use sends no request.
+	ImportBroker = "hexrd-import"
+	// RestoreBroker is the name of the broker as which `hexrd project restore` reads a hidden key. Such a use sends no request.
+	RestoreBroker = "hexrd-restore"
+	// FilesTenant has the text of the projects' rewritten files. No project uses it.
+	FilesTenant = "hexrd-files"
+)
