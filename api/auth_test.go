@@ -165,9 +165,9 @@ func TestBrokerTokens(t *testing.T) {
 	}
 	_, err = l.Client(brokerPath).Use(t.Context(), completion(token))
 	l.ok(err)
-	refused(t, "another broker", l.Client("/hexr/broker/acme/b2").CheckUse(t.Context(), token), "BAD_AGENT_TOKEN")
+	refused(t, "another broker", checkUse(t.Context(), l.Client("/hexr/broker/acme/b2"), token), "BAD_AGENT_TOKEN")
 	l.issuer.Key.KeyID = "hexrd-login:9000000000000000000"
-	refused(t, "a key from the future", l.Client(brokerPath).CheckUse(t.Context(), l.issuer.Token()), "BAD_AGENT_TOKEN")
+	refused(t, "a key from the future", checkUse(t.Context(), l.Client(brokerPath), l.issuer.Token()), "BAD_AGENT_TOKEN")
 	for audience, want := range map[string]string{audienceOf("/hexr/broker/other/b1"): "DENIED", audienceOf(provisionerPath): "DENIED", "hexr-vault": "INVALID_ARGUMENT"} {
 		if _, reason := l.brokerToken("n1", audience, testcluster.Certificate(svid)); reason != want {
 			t.Errorf("%s: %q, want %s", audience, reason, want)

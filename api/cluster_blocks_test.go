@@ -104,7 +104,7 @@ func TestBlockEndsABrokersFlood(t *testing.T) {
 	for range 2 * brokerBurst {
 		_, _ = broker.Use(ctx, completion(token))
 	}
-	refused(t, "a check after the flood", broker.CheckUse(ctx, token), "BLOCKED")
+	refused(t, "a check after the flood", checkUse(ctx, broker, token), "BLOCKED")
 	l.wantFewBlockedRows(brokerBurst, began)
 }
 

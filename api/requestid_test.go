@@ -43,7 +43,7 @@ func TestLateTriesChangeNothing(t *testing.T) {
 	send("unblock", "DELETE", blocks+evil, "", 200)
 	send("block again", "POST", blocks, `{"subject": "agent/evil"}`, 200)
 	send("unblock", "DELETE", blocks+evil, "", 200)
-	if blocked, err := l.Operator.Blocks(t.Context()); err != nil || len(blocked) != 1 {
+	if blocked, err := l.Operator.ListBlocks(t.Context()); err != nil || len(blocked.GetSubjects()) != 1 {
 		t.Errorf("%v are blocked after late tries, %v", blocked, err)
 	}
 }

@@ -160,7 +160,7 @@ func TestUseNeedsBothProofs(t *testing.T) {
 	} {
 		_, err := broker.Use(ctx, completion(wrong))
 		refused(t, what, err, "BAD_AGENT_TOKEN")
-		refused(t, what+", of a request that runs", broker.CheckUse(ctx, wrong), "BAD_AGENT_TOKEN")
+		refused(t, what+", of a request that runs", checkUse(ctx, broker, wrong), "BAD_AGENT_TOKEN")
 	}
 	_, err := broker.Use(ctx, completion(agentToken(t, node.Authority, "/ns/acme/sa/bot", audienceOf(brokerPath))))
 	refused(t, "an agent of no rule", err, "UNKNOWN_IDENTITY")
@@ -215,6 +215,11 @@ func (node *runningNode) bearerGet(token string) string {
 	return string(answer)
 }
 
+func checkUse(ctx context.Context, broker *client.Client, agentToken string) error {
+	_, err := broker.CheckUse(ctx, agentToken, nil)
+	return err
+}
+
 // TestCheckUse: a broker learns that an agent, or it itself, was blocked while a request runs.
 func TestCheckUse(t *testing.T) {
 	t.Parallel()
@@ -222,13 +227,13 @@ func TestCheckUse(t *testing.T) {
 	ctx := t.Context()
 	broker, token := node.Client(brokerPath), agentToken(t, node.Authority, botPath, audienceOf(brokerPath))
 	for _, subject := range []string{"agent/acme/bot", "agent/acme", audienceOf(brokerPath)} {
-		if err := broker.CheckUse(ctx, token); err != nil {
+		if err := checkUse(ctx, broker, token); err != nil {
 			t.Fatalf("nobody is blocked: %v", err)
 		}
 		if err := node.Operator.Block(ctx, subject); err != nil {
 			t.Fatal(err)
 		}
-		refused(t, subject+" is blocked", broker.CheckUse(ctx, token), "BLOCKED")
+		refused(t, subject+" is blocked", checkUse(ctx, broker, token), "BLOCKED")
 		_, err := broker.Use(ctx, completion(token))
 		refused(t, subject+" is blocked, a new request", err, "BLOCKED")
 		if err := node.Operator.Unblock(ctx, subject); err != nil {
@@ -263,12 +268,12 @@ func TestCheckReceipts(t *testing.T) {
 	if _, err := node.Client(provisionerPath).Destroy(ctx, "openai", botScope, 1); err != nil {
 		t.Fatal(err)
 	}
-	ended, err := broker.CheckReceipts(ctx, token, append(slices.Repeat([]string{second}, 600), first))
+	ended, err := broker.CheckUse(ctx, token, append(slices.Repeat([]string{second}, 600), first))
 	if refused(t, "a destroyed version", ended[first], "SECRET_GONE"); err != nil || len(ended) != 1 {
 		t.Errorf("%d uses ended: %v", len(ended), err)
 	}
 	for receipt, agent := range map[string]string{"": botPath, strings.Replace(second, "openai", "github", 1): botPath, second: other} {
-		_, err := broker.CheckReceipts(ctx, agentToken(t, node.Authority, agent, audienceOf(brokerPath)), []string{receipt})
+		_, err := broker.CheckUse(ctx, agentToken(t, node.Authority, agent, audienceOf(brokerPath)), []string{receipt})
 		if !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("%q for %s: %v", receipt, agent, err)
 		}
@@ -293,7 +298,7 @@ func TestUseCountsForItsAgent(t *testing.T) {
 	refused(t, "an agent without a pause", err, "RATE_LIMITED")
 	_, err = broker.Use(t.Context(), completion(modest))
 	refused(t, "another agent, which has no such secret", err, "NOT_FOUND")
-	if err := broker.CheckUse(t.Context(), greedy); err != nil {
+	if err := checkUse(t.Context(), broker, greedy); err != nil {
 		t.Errorf("its running requests: %v", err)
 	}
 	for range 260 { // more than the broker's burst

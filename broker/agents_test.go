@@ -21,6 +21,7 @@ import (
 
 // counter is a cluster that answers every question with its refusal, and counts what the broker asks about running requests.
 type counter struct {
+	Vault
 	refusal error
 	checks  atomic.Int32
 }
@@ -29,9 +30,9 @@ func (c *counter) Use(context.Context, *hexrv1.UseRequest) (client.Used, error) 
 	return client.Used{}, c.refusal
 }
 
-func (c *counter) CheckUse(context.Context, string) error {
+func (c *counter) CheckUse(context.Context, string, []string) (map[string]error, error) {
 	c.checks.Add(1)
-	return c.refusal
+	return nil, c.refusal
 }
 
 // TestTokensAreCheckedOnce: an agent that sends its token again and again takes nothing from the others. The broker asks the

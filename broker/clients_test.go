@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
@@ -29,7 +30,7 @@ func TestClientRequests(t *testing.T) {
 }
 
 func testPaths(t *testing.T, s *stage) {
-	anthropic, _ := FindPreset("anthropic")
+	anthropic, _ := presets.FindPublic("anthropic")
 	s.put(t, "anthropic", realKey, anthropic.Binding())
 	for sent, want := range map[string]string{
 		"/v1/messages": "/v1/messages", "/messages?beta=true": "/v1/messages?beta=true", "/v1/files/main%2Epy": "/v1/files/main%2Epy",
@@ -92,7 +93,7 @@ func testDefaultKey(t *testing.T, s *stage) {
 // testWithTunnels checks that the front accepts TLS at its base URL, and asks git for credentials itself.
 func testWithTunnels(t *testing.T, s *stage) {
 	service := strings.Replace(s.services.address, "127.0.0.1", "localhost", 1)
-	tunnels, err := NewTunnels([]string{service}, false)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{service}})
 	if err != nil {
 		t.Fatal(err)
 	}

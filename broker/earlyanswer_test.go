@@ -29,7 +29,7 @@ func TestAnswerBeforeAHangUp(t *testing.T) {
 	const host = "api.openai.com:443"
 	upstream := Upstream{ConnectTo: map[string]string{host: service.Address}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: x509.NewCertPool()}
 	upstream.CAs.AppendCertsFromPEM(service.Certificate)
-	tunnels, err := newTunnels(modePass, nil, upstream)
+	tunnels, err := NewTunnels(TunnelsConfig{Upstream: upstream})
 	if err != nil {
 		t.Fatal(err)
 	}

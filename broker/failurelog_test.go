@@ -110,7 +110,7 @@ func TestSidecarLogsItsFrontsRefusals(t *testing.T) {
 	t.Parallel()
 	log := &loggedLines{}
 	sidecar := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(ctx context.Context, l net.Listener) error {
-		return New(Config{ID: "broker", Logger: log.logger()}).ServeAgent(ctx, l, func(context.Context, string) (string, error) { return "", errors.New("private") })
+		return New(Config{ID: "broker", Logger: log.logger()}).ServeFront(ctx, l, FrontConfig{Token: func(context.Context, string) (string, error) { return "", errors.New("private") }})
 	})
 	send(t, request(t, "GET", "http://"+sidecar+"/api.openai.com/v1", ""))
 	log.expect(t, `"requests refused" reason=NO_TOKEN count=1`)

@@ -3,6 +3,7 @@ package broker
 import (
 	"bufio"
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,7 +25,16 @@ import (
 type useFunc func(*hexrv1.UseRequest) (client.Used, error)
 
 func (f useFunc) Use(_ context.Context, req *hexrv1.UseRequest) (client.Used, error) { return f(req) }
-func (useFunc) CheckUse(context.Context, string) error                               { return nil }
+
+func (useFunc) CheckUse(context.Context, string, []string) (map[string]error, error) { return nil, nil }
+
+func (useFunc) RenewBegin(context.Context, string, string, string, uint64) (uint64, error) {
+	return 0, errors.ErrUnsupported
+}
+
+func (useFunc) RenewCommit(context.Context, string, string, uint64, client.Value) (uint64, error) {
+	return 0, errors.ErrUnsupported
+}
 
 // FuzzFrontAndBrokerAgree checks that a broker asks only for the secret that the front allowed, and for the same role.
 func FuzzFrontAndBrokerAgree(f *testing.F) {

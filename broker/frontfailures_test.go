@@ -31,7 +31,7 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 	distrustful := s.upstream
 	distrustful.CAs = x509.NewCertPool()
 	s.socket = s.startBroker(t, distrustful)
-	tunnels, err := newTunnels(modePass, []string{"api.openai.com:443"}, distrustful)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: distrustful})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestRefusedDatabaseSessionsAreReportedOnce(t *testing.T) {
 
 func TestOnlyARejectedCertificateIsReported(t *testing.T) {
 	t.Parallel()
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, false)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,10 +55,11 @@ func (s *stage) serveGRPC(t *testing.T, answer func(grpc.ServerStream) error) Up
 // tunnels, which check addresses.
 func (s *stage) dialGRPC(t *testing.T, upstream Upstream, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
-	tunnels, err := NewSandboxTunnels([]string{grpcHost}, []string{grpcHost}, upstream, nil)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{grpcHost}, Upstream: upstream, Sandbox: true})
 	if err != nil {
 		t.Fatal(err)
 	}
+	tunnels.Reaches = func(service string) bool { return service == grpcHost }
 	own := *s
 	own.socket = s.startBroker(t, upstream)
 	front := strings.TrimPrefix(own.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -31,7 +32,7 @@ func TestPresetsAdmitMCPAndGRPC(t *testing.T) {
 		{"xai", "GET", "api.x.ai/xai_api.Chat/GetCompletion", "", ""},
 		{"gemini", "POST", gemini + "/google.ai.generativelanguage.v1beta.GenerativeService/GenerateContent", "X-Goog-Api-Key", ""},
 	} {
-		preset, _ := FindPreset(c.preset)
+		preset, _ := presets.FindPublic(c.preset)
 		s.put(t, c.preset, realKey, preset.Binding())
 		r := request(t, c.method, base+c.url, "")
 		r.Header.Set("Authorization", "Bearer "+Placeholder(c.preset))

@@ -16,7 +16,7 @@ func TestPresets(t *testing.T) {
 	t.Parallel()
 	s := &stage{Cluster: testcluster.Start(t, 1)}
 	page := readPage(t, "broker.md")
-	for _, p := range Presets {
+	for _, p := range presets.Public {
 		s.put(t, p.Name, realKey, p.Binding())
 		if !strings.Contains(page, "`"+p.Name+"`") {
 			t.Errorf("docs/broker.md doesn't name %s", p.Name)

@@ -25,9 +25,9 @@ type countedChecks struct {
 	begun atomic.Int64
 }
 
-func (c *countedChecks) CheckReceipts(ctx context.Context, token string, receipts []string) (map[string]error, error) {
+func (c *countedChecks) CheckUse(ctx context.Context, token string, receipts []string) (map[string]error, error) {
 	c.begun.Add(1)
-	return c.Client.CheckReceipts(ctx, token, receipts)
+	return c.Client.CheckUse(ctx, token, receipts)
 }
 
 // openStream starts an endless response, and returns a function that reports whether it was cut off.
@@ -98,14 +98,14 @@ func TestUsesEndWithTheirSecretOrAgent(t *testing.T) {
 // expiries is a cluster that refuses only expired tokens.
 type expiries struct{ Vault }
 
-func (expiries) CheckUse(_ context.Context, token string) error {
+func (expiries) CheckUse(_ context.Context, token string, _ []string) (map[string]error, error) {
 	if svid, err := parseToken(token); err == nil && time.Now().Before(svid.Expiry) {
-		return nil
+		return nil, nil
 	}
-	return client.ErrUnauthenticated
+	return nil, client.ErrUnauthenticated
 }
 
-// Three processes have the same SPIFFE ID. One can't get another token, one can, and one runs a front of 0.2.0.
+// Two processes have the same SPIFFE ID, and only one of them can get another token.
 func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
 	ca := testcluster.NewAuthority(t).CA
 	synctest.Test(t, func(t *testing.T) {
@@ -133,14 +133,12 @@ func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
 			tasks.Go(func() { _ = f.Serve(t.Context(), bufconn.Listen(1)) })
 			return run(f.id, time.Hour)
 		}
-		revoked, twin, old := start(time.Second), start(time.Hour), run("", time.Minute)
-		tell(t, b, mint(t, ca, 2*time.Minute))
-		for i, use := range []context.Context{revoked, old} {
-			<-use.Done()
-			if late := time.Since(begin) - time.Duration(i+1)*time.Minute; late < 0 || late > 6*time.Second {
-				t.Errorf("use %d ended %s after its token", i, late)
-			}
+		revoked, twin := start(time.Second), start(time.Hour)
+		<-revoked.Done()
+		if late := time.Since(begin) - time.Minute; late < 0 || late > 6*time.Second {
+			t.Errorf("the use ended %s after its token", late)
 		}
+		time.Sleep(time.Minute) // of the bubble's clock: the twin's first token expires too
 		if twin.Err() != nil {
 			t.Errorf("the use of a front that renews: %v", context.Cause(twin))
 		}

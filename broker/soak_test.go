@@ -75,7 +75,7 @@ func routesTo(t *testing.T, protocol string, h http.Handler) (direct, byBase, by
 	upstream.ConnectTo["api.openai.com:443"], upstream.CAs = service.Address, upstream.CAs.Clone()
 	upstream.CAs.AppendCertsFromPEM(service.Certificate)
 	s.socket = s.startBroker(t, upstream)
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, true)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}

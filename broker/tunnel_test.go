@@ -37,7 +37,7 @@ func proxyClient(t *testing.T, tunnels *Tunnels, address, password string) *http
 func TestTunnels(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, true)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestKeylessTunnels(t *testing.T) {
 		keyless, bound []string
 		deny           bool
 	}{"listed": {keyless: listed}, "not listed": {}, "bound": {keyless: listed, bound: listed}, "denied": {keyless: listed, deny: true}} {
-		tunnels, err := NewTunnels(c.bound, c.deny)
+		tunnels, err := NewTunnels(TunnelsConfig{Services: c.bound, DenyOthers: c.deny})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +142,7 @@ func TestKeylessTunnels(t *testing.T) {
 // TestAnswerAfterHalfClose: a program ends its request to another host by closing its direction of the tunnel.
 func TestAnswerAfterHalfClose(t *testing.T) {
 	t.Parallel()
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, false)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestRequestWithoutPlaceholderKeepsItsHeaders(t *testing.T) {
 	services := startServices(t, "api.openai.com")
 	upstream := services.upstream()
 	upstream.CAs = nil
-	tunnels, err := newTunnels(modePass, []string{"api.openai.com:443"}, upstream)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: upstream})
 	if err != nil {
 		t.Fatal(err)
 	}

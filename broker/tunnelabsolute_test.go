@@ -9,7 +9,7 @@ import (
 func TestProxyRequestWithoutConnect(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, true)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}

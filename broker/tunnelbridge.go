@@ -19,7 +19,7 @@ var (
 		Message: "a container must send the whole placeholder, with its random prefix: use the value in the file of `hexrd project env --containers`"}
 )
 
-// Persist gives the CA of NewTunnels a lasting key, so that programs still trust the front after it restarts. Call it after all
+// Persist gives the CA a lasting key, so that programs still trust the front after it restarts. Call it after all
 // other setup, and before Certificate.
 //
 // bridge, unless it is empty, is the host name under which containers reach the front. Strangers can reach such a front too. Every
@@ -29,7 +29,7 @@ func (t *Tunnels) Persist(key *ecdsa.PrivateKey, bridge string) (err error) {
 	if bridge != "" {
 		names = append(names, bridge)
 		t.bridge, t.SameUser, t.Keyless, t.upstream.noLoopback = bridge, false, nil, true
-		t.Via(t.upstream)
+		t.dial = t.upstream.anywhere().dial
 	}
 	t.lasting = true
 	t.ca, err = newTunnelCA(names, key)

@@ -15,7 +15,7 @@ import (
 
 // challengingFront has the password KEY, and a key for bound.test.
 func challengingFront(t *testing.T) (*Front, reportedLines) {
-	tunnels, err := NewTunnels([]string{"bound.test:443"}, false)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"bound.test:443"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 	t.Parallel()
 	const url, other = "https://api.openai.com/v1/models", "hexr~OTHER"
 	s := newStage(t)
-	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, true)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,6 @@ type directTransports struct {
 	http1, http2 *http.Transport
 }
 
-// Via makes the tunnels of NewTunnels send requests without a placeholder as u says, but to any address. Call it before the front serves.
-func (t *Tunnels) Via(u Upstream) { t.upstream, t.dial = u, u.anywhere().dial }
-
 // transport returns the direct transport for the protocol in which the program sent r.
 func (t *Tunnels) transport(r *http.Request) *http.Transport {
 	t.direct.create.Do(func() {

@@ -32,11 +32,13 @@ func TestSameUserNeedsNoPassword(t *testing.T) {
 		"in reach":             {mode: modeSandbox, to: other, agent: browser},
 		"bound, out of reach":  {mode: modeSandbox, to: bound, agent: browser, want: refused + ": " + strings.Replace(errNotReached.Message, "HOST[:PORT]", bound, 1)},
 	} {
-		tunnels, err := newTunnels(c.mode, []string{bound}, services.upstream())
+		tunnels, err := NewTunnels(TunnelsConfig{
+			Services: []string{bound}, Upstream: services.upstream(), DenyOthers: c.mode == modeDeny, Sandbox: c.mode == modeSandbox,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		tunnels.SameUser, tunnels.reach, tunnels.refused = true, []string{other}, func(string) {}
+		tunnels.SameUser, tunnels.Reaches = true, func(service string) bool { return service == other }
 		front := httptest.NewServer(NewFront(FrontConfig{Key: "KEY", Tunnels: tunnels}))
 		t.Cleanup(front.Close)
 		transport := &http.Transport{

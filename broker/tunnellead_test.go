@@ -25,7 +25,7 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 	for path, b := range bindings {
 		s.put(t, path, otherKey, b)
 	}
-	tunnels, err := NewTunnels([]string{host + ":443"}, true)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{host + ":443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,14 +18,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
-// NewObservedTunnels is NewTunnels for `hexrd hide`. The front also reads the requests to every other host that a broker with this
-// Upstream could serve, and shows them to o. Its CA can therefore sign for any name.
-func NewObservedTunnels(services []string, upstream Upstream, o tap.Observer) (*Tunnels, error) {
-	t, err := newTunnels(modeObserve, services, upstream)
-	t.observer = &observer{Observer: o, upstream: upstream}
-	return t, err
-}
-
 var (
 	errPinned  = errors.New("a client rejected hexrd's certificate, so it probably pins its CAs")
 	errNotHTTP = errors.New("a client uses gRPC or another protocol than HTTP/1.1")

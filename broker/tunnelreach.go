@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -26,26 +25,17 @@ var (
 		Message: "the host resolves to a private address: allow its network with HEXRD_PRIVATE=CIDR before `hexrd run`"}
 )
 
-// NewSandboxTunnels is NewTunnels for a program that has no other network. Requests without a placeholder may go only to reach
-// (HOST:PORT), and a name there must resolve to an address that upstream allows. refused gets the unchecked HOST:PORT of every
-// other request, possibly concurrently.
-func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func(service string)) (*Tunnels, error) {
-	t, err := newTunnels(modeSandbox, services, upstream)
-	if t.reach, t.refused = reach, refused; refused == nil {
-		t.refused = func(string) {}
+// dialFromSandbox connects to a service that the user has allowed. A name must resolve to an address that u allows.
+func (u Upstream) dialFromSandbox(ctx context.Context, network, to string) (net.Conn, error) {
+	if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
+		return u.anywhere().dial(ctx, network, to)
 	}
-	t.dial = func(ctx context.Context, network, to string) (net.Conn, error) {
-		if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
-			return upstream.anywhere().dial(ctx, network, to)
-		}
-		return upstream.dial(ctx, network, to)
-	}
-	return t, err
+	return u.dial(ctx, network, to)
 }
 
 // denies reports whether requests to a service need a placeholder.
 func (t *Tunnels) denies(to string) bool {
-	return t.mode == modeDeny || t.mode == modeSandbox && !slices.Contains(t.reach, to) && (t.Reaches == nil || !t.Reaches(to))
+	return t.mode == modeDeny || t.mode == modeSandbox && (t.Reaches == nil || !t.Reaches(to))
 }
 
 // refuse answers a request that is denied.

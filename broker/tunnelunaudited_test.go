@@ -28,7 +28,7 @@ func TestAProgramsOwnCredentialPassesAndIsReportedOnce(t *testing.T) {
 		{"/file/bot" + own + "/1", "Accept", 1},
 		{"/file/bots?appid=&q=tides", "Cookie", 0},
 	} {
-		tunnels, err := newTunnels(modePass, []string{host + ":443"}, s.upstream)
+		tunnels, err := NewTunnels(TunnelsConfig{Services: []string{host + ":443"}, Upstream: s.upstream})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 func TestWebSocketHandshake(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	tunnels, err := newTunnels(modePass, []string{"api.openai.com:443"}, s.upstream)
+	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: s.upstream})
 	if err != nil {
 		t.Fatal(err)
 	}

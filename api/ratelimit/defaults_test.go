@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/overload"
 )
 
 // TestBusyNode: five callers in turn take all they can.
@@ -27,7 +28,7 @@ func TestBusyNode(t *testing.T) {
 		}
 		var held []*Permit
 		take := func(id string) error {
-			p, _, err := l.Begin(id, c.chosen)
+			p, _, err := l.Begin(id, c.chosen, overload.Share{})
 			if err != nil {
 				return err
 			}

@@ -3,6 +3,8 @@ package ratelimit
 import (
 	"context"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/overload"
 )
 
 // TestOnlyAWaitToReadIsThrottling: a caller is not blamed for a call that had ended before the node reached it.
@@ -15,7 +17,7 @@ func TestOnlyAWaitToReadIsThrottling(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range MaxReading + 1 {
-			p, _, err := l.Begin("a", nil)
+			p, _, err := l.Begin("a", nil, overload.Share{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/settings"
+	"github.com/hexrdev/hexrd/internal/overload"
 )
 
 // TestScansTakeTurns: a caller has one scan at a time, and a node has a few. Who waits for too long is
@@ -23,7 +24,7 @@ func TestScansTakeTurns(t *testing.T) {
 		release := make(chan struct{})
 		answers := map[string]chan error{}
 		begin := func(id string) {
-			p, _, err := limits.Begin(id, settings.Effective(&fsmpb.Settings{}))
+			p, _, err := limits.Begin(id, settings.Effective(&fsmpb.Settings{}), overload.Share{})
 			if err != nil {
 				t.Fatal(err)
 			}

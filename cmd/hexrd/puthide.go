@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
@@ -74,8 +73,8 @@ func proxyModeOf(cmd *cobra.Command) devproject.ProxyMode {
 
 // fitsPreset reports whether `--broker SERVICE` is right for a variable.
 func fitsPreset(v visibility.Variable, service presets.Service) bool {
-	_, named := broker.PresetOf(v.Name)
-	return named && service.Name != "" && presets.Misdirected(service.Binding(), v.Beside, os.Getenv) == nil
+	named, _ := presets.Of(v.Name)
+	return named.IsPublic() && service.Name != "" && presets.Misdirected(service.Binding(), v.Beside, os.Getenv) == nil
 }
 
 // suggestBroker tells whoever has put a known service's key as a plain secret how to hide it.

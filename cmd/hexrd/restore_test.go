@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/durable"
@@ -76,7 +77,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	if err := errors.Join(os.Remove(ring), lock.Close()); err != nil { // it is killed while it cleans up
 		t.Fatal(err)
 	}
-	if err := op.Init(ctx); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "run it again") { // a conflict would mean that there is a cluster
+	if err := op.Init(ctx, &hexrv1.InitRequest{}); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "run it again") { // a conflict would mean that there is a cluster
 		t.Errorf("a cluster begins on half of a backup: %v", err)
 	}
 	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup[:len(backup)-1]), opener); err == nil {
@@ -221,7 +222,7 @@ func TestNodeStartsDuringAFailingRestore(t *testing.T) {
 	waits, opened := openBesideARestore(t, *cfg)
 	waits("waiting for `hexrd restore`")
 	fail()
-	if err := u.Client("/hexr/operator/ann", "r1").Init(ctx); err != nil {
+	if err := u.Client("/hexr/operator/ann", "r1").Init(ctx, &hexrv1.InitRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	first := opened()

@@ -129,7 +129,7 @@ func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).ServeAgent(ctx, l, token)
+		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).ServeFront(ctx, l, broker.FrontConfig{Token: token})
 	})
 	return "http://" + l.Addr().String(), func() { cancel(); serving.Wait() }, nil
 }

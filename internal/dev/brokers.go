@@ -98,7 +98,7 @@ func (c *Cluster) nameBroker(r brokerRequest) (string, error) {
 	}
 	n := 0
 	for other := range c.brokers {
-		if other.Tenant == r.Tenant && (other.CAs == "") == (r.CAs == "") { // BrokerVia falls back to one without CAs
+		if other.Tenant == r.Tenant && (other.CAs == "") == (r.CAs == "") { // Control.Broker falls back to one without CAs
 			n++
 		}
 	}

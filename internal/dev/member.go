@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -88,7 +89,7 @@ func (c *Cluster) begin(ctx context.Context, n nodeState) error {
 		return err
 	}
 	defer func() { _ = op.Close() }()
-	err = op.Init(ctx)
+	err = op.Init(ctx, &hexrv1.InitRequest{})
 	if err != nil && !errors.Is(err, client.ErrConflict) { // it has begun where a start before was cut off
 		return fmt.Errorf("initialize a cluster on %s: %w; its log is %s", n.ID, err, c.layout.log(n.ID))
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -94,7 +95,7 @@ func (c *Cluster) Begin(id string) *client.Client {
 	defer cancel()
 	asked := make(chan error, 1)
 	go func() {
-		err := op.Init(ctx)
+		err := op.Init(ctx, &hexrv1.InitRequest{})
 		if err != nil {
 			cancel()
 		}

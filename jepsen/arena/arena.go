@@ -13,6 +13,7 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -133,7 +134,7 @@ func (c *Cluster) begin(ctx context.Context, n *Node) error {
 		return err
 	}
 	defer func() { _ = op.Close() }()
-	if err := op.Init(ctx); err != nil {
+	if err := op.Init(ctx, &hexrv1.InitRequest{}); err != nil {
 		return fmt.Errorf("begin a cluster on %s: %w", n.ID, err)
 	}
 	return nil

@@ -53,7 +53,7 @@ func (s *sidecar) Run(ctx context.Context, _ int, _ *rand.Rand) {
 	}
 	upstream.CAs.AddCert(service.Certificate())
 	b := broker.New(broker.Config{Vault: s, ID: s.broker.Caller, Upstream: upstream})
-	_ = b.ServeAgent(ctx, s.front, s.agentToken) // if it fails, so does the final use
+	_ = b.ServeFront(ctx, s.front, broker.FrontConfig{Token: s.agentToken}) // if it fails, so does the final use
 }
 
 func (s *sidecar) agentToken(ctx context.Context, audience string) (string, error) {
@@ -75,12 +75,30 @@ func (s *sidecar) Use(ctx context.Context, req *hexrv1.UseRequest) (client.Used,
 }
 
 // CheckUse implements broker.Vault.
-func (s *sidecar) CheckUse(ctx context.Context, agentToken string) error {
+func (s *sidecar) CheckUse(ctx context.Context, agentToken string, receipts []string) (map[string]error, error) {
 	c, err := s.broker.any(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return c.CheckUse(ctx, agentToken)
+	return c.CheckUse(ctx, agentToken, receipts)
+}
+
+// RenewBegin implements broker.Vault.
+func (s *sidecar) RenewBegin(ctx context.Context, agentToken, path, scope string, version uint64) (uint64, error) {
+	c, err := s.broker.any(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return c.RenewBegin(ctx, agentToken, path, scope, version)
+}
+
+// RenewCommit implements broker.Vault.
+func (s *sidecar) RenewCommit(ctx context.Context, path, scope string, generation uint64, grant client.Value) (uint64, error) {
+	c, err := s.broker.any(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return c.RenewCommit(ctx, path, scope, generation, grant)
 }
 
 // send makes the agent's request. The use has succeeded if a key reached the service, whatever the agent is told.

@@ -88,7 +88,7 @@ func TestInit(t *testing.T) {
 	if _, err := agent.Get(t.Context(), "k"); !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "not a member of a cluster yet") {
 		t.Errorf("get: %v", err)
 	}
-	if err := agent.Init(t.Context()); !errors.Is(err, client.ErrDenied) {
+	if err := agent.Init(t.Context(), &hexrv1.InitRequest{}); !errors.Is(err, client.ErrDenied) {
 		t.Errorf("init by an agent: %v", err)
 	}
 
@@ -105,7 +105,7 @@ func TestInit(t *testing.T) {
 		_, err := hexrv1.NewClusterClient(conn).Init(t.Context(), &hexrv1.InitRequest{RequestId: id})
 		return err == nil
 	})
-	if err := op.Init(t.Context()); !errors.Is(err, client.ErrConflict) {
+	if err := op.Init(t.Context(), &hexrv1.InitRequest{}); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("a second init: %v", err)
 	}
 	var rows []string
@@ -154,7 +154,7 @@ func TestSameFlagsForLife(t *testing.T) {
 		for _, id := range ids {
 			op := c.Client("/hexr/operator/ann", id)
 			go func() {
-				if err := op.Init(t.Context()); err != nil {
+				if err := op.Init(t.Context(), &hexrv1.InitRequest{}); err != nil {
 					id = ""
 				}
 				begun <- id
@@ -194,7 +194,7 @@ func TestSameFlagsForLife(t *testing.T) {
 	}
 	again := open(t, c, first)
 	again.says("a member with this ID already exists")
-	if err := op.Init(t.Context()); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "a member with this ID already exists") {
+	if err := op.Init(t.Context(), &hexrv1.InitRequest{}); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "a member with this ID already exists") {
 		t.Errorf("init of a node that lost its disk: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(lost.cfg.DataDir, "keyring")); err == nil {

@@ -10,14 +10,19 @@ import (
 // elections is a cluster in which each transfer elects the next of these leaders, whoever was asked for.
 type elections struct {
 	Replica
-	Peers
 	leaders []string
+}
+
+// electors are the peers of elections.
+type electors struct {
+	Peers
+	of *elections
 }
 
 func (e *elections) Leader() (id, addr string) { return e.leaders[0], "" }
 
-func (e *elections) Change(context.Context, string, string, *clusterpb.ChangeRequest) error {
-	e.leaders = e.leaders[1:]
+func (e electors) Change(context.Context, string, string, *clusterpb.ChangeRequest) error {
+	e.of.leaders = e.of.leaders[1:]
 	return nil
 }
 
@@ -34,7 +39,7 @@ func TestTransferSucceedsOnlyAtItsTarget(t *testing.T) {
 	} {
 		var changes Changes
 		e := &elections{leaders: c.leaders}
-		changes.Replica, changes.Peers = e, e
+		changes.Replica, changes.Peers = e, electors{of: e}
 		if got, err := changes.Transfer(t.Context(), c.to); got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("to %q with the leaders %v: %q, %v", c.to, c.leaders, got, err)
 		}

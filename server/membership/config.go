@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -60,6 +61,7 @@ type Replica interface {
 	Started() <-chan struct{}
 	Leader() (id, addr string)
 	Leads() bool
+	Status() node.Status
 	Servers() []*fsmpb.Server
 	CatchUp(context.Context) error
 	AddNonvoter(ctx context.Context, id, addr string) error

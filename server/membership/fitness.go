@@ -22,8 +22,7 @@ const (
 // notKeepingUpWithinLease returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
 //
 // It applies the test of package standing to a new entry. A server must store that entry within node.DefaultLease (500 ms), which is
-// half of a leader's lease. If the quorum needed a slower server, every call would wait for that server. And a server of release 0.7.0
-// or earlier answers no heartbeat while it syncs, so a leader that needed it could lose its lease and step down at every write.
+// half of a leader's lease. If the quorum needed a slower server, every call would wait for that server.
 func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
 	why := map[string]string{}
 	unproven := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
@@ -56,19 +55,12 @@ func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.S
 // sendProbe appends an entry, and returns as soon as raft sends its next one to the followers. Waiting for the commit would add the
 // quickest follower's sync to the others' time. The caller must receive from committed.
 func (s Service) sendProbe(ctx context.Context) (index uint64, committed <-chan error) {
-	before, result := s.lastIndex(), make(chan error, 1)
+	before, result := s.Replica.Status().LastIndex, make(chan error, 1)
 	go func() { result <- s.Replica.CatchUp(ctx) }()
-	for s.lastIndex() == before && len(result) == 0 {
+	for s.Replica.Status().LastIndex == before && len(result) == 0 {
 		if !sleep.For(ctx, probePause) {
 			break
 		}
 	}
-	return s.lastIndex(), result
-}
-
-func (s Service) lastIndex() uint64 {
-	if r, ok := s.Replica.(interface{ Status() node.Status }); ok { // the store does not count a probe
-		return r.Status().LastIndex
-	}
-	return s.Store.State().Index
+	return s.Replica.Status().LastIndex, result
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
@@ -37,6 +38,8 @@ type replica struct {
 func (r replica) State() *fsm.State {
 	return &fsm.State{Index: 1000, Members: &fsmpb.Members{}, Configuration: &fsmpb.Configuration{Index: 10, Servers: r.servers}}
 }
+
+func (replica) Status() node.Status { return node.Status{} }
 
 func (replica) Epoch() *fsmpb.Epoch { return nil }
 
@@ -121,7 +124,6 @@ func TestAdmittedByTheLastMember(t *testing.T) {
 // mover is what n1 sees of a cluster in which n2 changes its address.
 type mover struct {
 	replica
-	membership.Peers
 	mu                 sync.Mutex
 	leader, configured string
 	answersAt          []string
@@ -145,7 +147,13 @@ func (m *mover) Servers() []*fsmpb.Server {
 	return []*fsmpb.Server{{Id: "n2", Address: m.configured}}
 }
 
-func (m *mover) Status(_ context.Context, _, addr string) (*clusterpb.StatusResponse, error) {
+// moverPeers is the network of a mover.
+type moverPeers struct {
+	membership.Peers
+	*mover
+}
+
+func (m moverPeers) Status(_ context.Context, _, addr string) (*clusterpb.StatusResponse, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !slices.Contains(m.answersAt, addr) {
@@ -164,7 +172,7 @@ func TestFoundAddressIsForgotten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &mover{}
-				members := membership.NewMembers(membership.Local{NodeID: "n1", Peers: m}, [16]byte{1}, nil)
+				members := membership.NewMembers(membership.Local{NodeID: "n1", Peers: moverPeers{mover: m}}, [16]byte{1}, nil)
 				members.Open(m, m)
 				m.set("", "old", "joined")
 				var locator membership.Locator

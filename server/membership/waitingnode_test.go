@@ -8,6 +8,7 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -66,7 +67,7 @@ func TestInitBesideALostQuorum(t *testing.T) {
 	c.Stop("n2")
 	c.Add("n3").Join = c.Addresses("n1")
 	open(t, c, "n3").says("the cluster has no quorum")
-	if err := c.Client("/hexr/operator/ann", "n3").Init(t.Context()); !errors.Is(err, client.ErrConflict) {
+	if err := c.Client("/hexr/operator/ann", "n3").Init(t.Context(), &hexrv1.InitRequest{}); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("init: %v", err)
 	}
 }

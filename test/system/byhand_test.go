@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -50,7 +51,7 @@ func newByHand(t *testing.T, cas []*testcluster.Authority, svid func(n *handNode
 		op := b.client("/hexr/operator/ann", b.nodes[0].addr)
 		if id == "n1" {
 			b.launch(n)
-			if err := op.Init(t.Context()); err != nil {
+			if err := op.Init(t.Context(), &hexrv1.InitRequest{}); err != nil {
 				t.Fatal(err)
 			}
 			continue

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -30,7 +31,7 @@ func startIdentities(t *testing.T, home string, received io.Writer) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	broker, brokerErr := control.Broker(t.Context(), "dev")
+	broker, brokerErr := control.Broker(t.Context(), "dev", egress.Proxy{}, "")
 	nodes, nodesErr := control.Processes(t.Context())
 	a, aErr := control.Access(t.Context(), "dev/a", 0)
 	b, bErr := control.Access(t.Context(), "dev/b", 0)

@@ -25,7 +25,7 @@ const (
 // Source exchanges stored secrets for access tokens.
 type Source struct {
 	Cache     *Cache
-	Cluster   Cluster // nil if refresh tokens cannot be renewed
+	Cluster   Cluster
 	Transport http.RoundTripper
 	// Explain turns an error of Transport into a *client.Error.
 	Explain func(context.Context, error) error
@@ -65,7 +65,7 @@ func (s Source) Token(ctx context.Context, agent string, req *hexrv1.UseRequest,
 		token, err = cached(s.installationToken)
 	case kind == hexrv1.Exchange_CLIENT_CREDENTIALS:
 		token, err = cached(s.clientToken)
-	case kind == hexrv1.Exchange_REFRESH_TOKEN && s.Cluster != nil:
+	case kind == hexrv1.Exchange_REFRESH_TOKEN:
 		token, err = s.sharedToken(ctx, req, used)
 	default:
 		err = errUnsupported

@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Stored is what an agent has.
@@ -67,7 +67,7 @@ func ListOwn(ctx context.Context, c *client.Client, log *notice.Log) (all map[st
 		return nil, nil, err
 	}
 	for _, info := range infos {
-		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
+		if preset, ok := presets.FindPublic(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
 		if info.GetOnlyBinding() {

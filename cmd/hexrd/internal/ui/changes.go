@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 const (
@@ -136,7 +136,7 @@ func (v *viewer) rollback(ctx context.Context, form url.Values) error {
 
 // bindingOf is who uses a value, as a provisioner chose. nil keeps the binding of an expired secret, or of the tenant's.
 func bindingOf(form url.Values) *hexrv1.Binding {
-	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
+	if preset, ok := presets.FindPublic(form.Get("broker")); ok {
 		return preset.Binding()
 	}
 	if form.Get("broker") == "none" {

@@ -8,14 +8,14 @@ import (
 	"strconv"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // requestsView is what agents asked for: to a provisioner all of its tenant, to an agent its own.
 type requestsView struct {
 	Open, Answered []*hexrv1.SecretRequest // the oldest first, and the newest first
-	Presets        []broker.Preset
+	Presets        []presets.Service
 	Done           string // what the viewer just did
 	Err            error
 }
@@ -32,7 +32,7 @@ func (s *Server) countRequests(w http.ResponseWriter, r *http.Request) {
 }
 
 func (v *viewer) requests(ctx context.Context) requestsView {
-	view := requestsView{Presets: broker.Presets}
+	view := requestsView{Presets: presets.Public}
 	if !mayWrite(v.class()) {
 		return view
 	}

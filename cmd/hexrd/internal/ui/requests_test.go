@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -77,7 +77,7 @@ func TestRenewalKeepsTheBinding(t *testing.T) {
 	c := testcluster.Start(t, 1)
 	page := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket(ann, time.Hour)}}))
 	bot := c.Client("/agent/acme/bot/main")
-	stripe, _ := broker.FindPreset("stripe")
+	stripe, _ := presets.FindPublic("stripe")
 	for choice, readable := range map[string]bool{"before": false, "none": true} {
 		path := choice + "/stripe"
 		if _, err := c.Client(ann).Put(t.Context(), path, []byte(secretValue), client.PutOptions{Scope: scope, Binding: stripe.Binding(), ExpiresIn: time.Second}); err != nil {

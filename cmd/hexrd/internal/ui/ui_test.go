@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -26,7 +26,7 @@ type clients interface {
 // fill stores secrets of the tenant acme, which two of its agents then read.
 func fill(t *testing.T, c clients) {
 	t.Helper()
-	openai, _ := broker.FindPreset("openai")
+	openai, _ := presets.FindPublic("openai")
 	month := 30 * 24 * time.Hour
 	provisioner := c.Client("/hexr/provisioner/acme/ann")
 	for path, o := range map[string]client.PutOptions{

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Preset is a well-known OAuth provider.
@@ -79,7 +79,7 @@ func (p Preset) Apply(c *Config) {
 
 // Binding returns the provider's APIs. It has no targets if those differ between customers.
 func (p Preset) Binding() *hexrv1.Binding {
-	if service, ok := broker.FindPreset(p.service); ok {
+	if service, ok := presets.FindPublic(p.service); ok {
 		return service.Binding()
 	}
 	b := &hexrv1.Binding{}

@@ -86,7 +86,7 @@ func watchService(t *testing.T, answer http.HandlerFunc, info *hexrv1.SecretInfo
 		upstream.ConnectTo[host+":443"], upstream.ConnectTo[host+":8443"] = service.Address, service.Address
 	}
 	w.observer = newObserver(w.keys)
-	tunnels, l := must(broker.NewObservedTunnels(nil, upstream, w.observer)), must(net.Listen("tcp", "127.0.0.1:0"))
+	tunnels, l := must(broker.NewTunnels(broker.TunnelsConfig{Upstream: upstream, Observer: w.observer})), must(net.Listen("tcp", "127.0.0.1:0"))
 	w.front, w.trusting = l.Addr().String(), trust(service.Certificate, tunnels.Certificate())
 	w.proxyUser, tunnels.Keyless = url.UserPassword("", "KEY"), []string{"b.test:443"}
 	ctx, cancel := context.WithCancel(t.Context())

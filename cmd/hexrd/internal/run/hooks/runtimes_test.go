@@ -141,7 +141,7 @@ func newStage(t *testing.T, probe string) *stage {
 }
 
 func (s *stage) newTunnels() *broker.Tunnels {
-	tunnels, err := broker.NewTunnels(s.proxy.Services, false)
+	tunnels, err := broker.NewTunnels(broker.TunnelsConfig{Services: s.proxy.Services})
 	check(s.t, err)
 	return tunnels
 }

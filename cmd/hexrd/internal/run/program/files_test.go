@@ -11,8 +11,8 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -53,7 +53,7 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 		return err == nil && string(value) == "two"
 	})
 
-	openai, _ := broker.FindPreset("openai")
+	openai, _ := presets.FindPublic("openai")
 	put("sk-real-1234567890", openai.Binding())
 	testcluster.Until(t, "the file to go, since only brokers may use its secret now", func() bool {
 		_, err := os.Stat(file)
@@ -65,7 +65,7 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 func TestFilesStartAgain(t *testing.T) {
 	t.Parallel()
 	c, file := testcluster.Start(t, 1), filepath.Join(memoryDir(t), "key")
-	openai, _ := broker.FindPreset("openai")
+	openai, _ := presets.FindPublic("openai")
 	o := client.PutOptions{Scope: "spiffe://hexr.cloud/agent/acme/bot/*", Binding: openai.Binding()}
 	_, err1 := c.Client("/hexr/provisioner/acme/ann").Put(t.Context(), "key", []byte("sk-real-1234567890"), o)
 	files, err2 := ParseFiles([]string{file + "=key"})

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // TestGitFollowsTheStoredBinding: a token stored when the preset covered only GitLab's API keeps its variable. Git keeps the
 // user's own credentials, because the cluster would refuse that token.
 func TestGitFollowsTheStoredBinding(t *testing.T) {
-	gitlab, _ := broker.FindPreset("gitlab")
+	gitlab, _ := presets.FindPublic("gitlab")
 	for logins, targets := range [][]*hexrv1.Target{0: gitlab.Targets[:1], 1: gitlab.Targets} {
 		secrets := agentSecrets{brokered: []*hexrv1.SecretInfo{{Path: "token", Binding: &hexrv1.Binding{Service: "gitlab", Targets: targets}}}}
 		a := newTestFront(t, nil, io.Discard)

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -76,15 +75,15 @@ func findVariable(all map[string]*hexrv1.SecretInfo, name string) (variable, pat
 		if environ.IsName(name) {
 			return name, name, nil
 		}
-		if preset, ok := broker.FindPreset(info.GetBinding().GetService()); ok {
-			return preset.KeyVars[0], name, nil
+		if preset, ok := presets.FindPublic(info.GetBinding().GetService()); ok {
+			return preset.Keys[0], name, nil
 		}
 		return "", "", exit.Usagef("%s is not a variable name: use --only NAME --env NAME=%[1]s", name)
 	}
 	var keys []string
-	preset, known := broker.PresetOf(name)
+	preset, _ := presets.Of(name)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		if known && all[path].GetBinding().GetService() == preset.Name {
+		if preset.IsPublic() && all[path].GetBinding().GetService() == preset.Name {
 			keys = append(keys, path)
 		}
 	}

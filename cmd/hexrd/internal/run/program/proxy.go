@@ -68,24 +68,22 @@ func (f *front) openTunnels() (err error) {
 }
 
 func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
-	if !f.opts.Confined && f.opts.Observer == nil && f.upstreamProxy.URL == "" {
-		return broker.NewTunnels(bound, f.opts.DenyOthers)
+	c := broker.TunnelsConfig{
+		Services: bound, Sandbox: f.opts.Confined, Refused: f.opts.Refused, Observer: f.opts.Observer, DenyOthers: f.opts.DenyOthers,
 	}
-	route, err := upstream.FromShell()
-	route.Proxy = f.upstreamProxy
-	switch {
-	case err != nil:
-		return nil, exit.WrongUsage(err)
-	case f.opts.Confined:
-		return broker.NewSandboxTunnels(bound, nil, route, f.opts.Refused)
-	case f.opts.Observer != nil:
-		return broker.NewObservedTunnels(bound, route, f.opts.Observer)
+	checksAddresses := c.Sandbox || c.Observer != nil
+	if checksAddresses || f.upstreamProxy.URL != "" {
+		route, err := upstream.FromShell()
+		if err != nil {
+			return nil, exit.WrongUsage(err)
+		}
+		if !checksAddresses {
+			route = broker.Upstream{CAs: route.CAs}
+		}
+		route.Proxy = f.upstreamProxy
+		c.Upstream = route
 	}
-	t, err := broker.NewTunnels(bound, f.opts.DenyOthers)
-	if err == nil {
-		t.Via(broker.Upstream{Proxy: f.upstreamProxy, CAs: route.CAs})
-	}
-	return t, err
+	return broker.NewTunnels(c)
 }
 
 func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {
