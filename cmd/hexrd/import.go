@@ -26,7 +26,7 @@ is already brokered stays brokered, and the output lists its hosts.
 With --hide, a provisioner also hides the keys of known services, and those with a "# hexrd:"
 comment, behind a broker. On your own machine, use "hexrd run --import" instead.
 
-  hexrd import --hide .env --proxy=only --agent acme/bot
+  hexrd import --hide .env --agent acme/bot
 
 With --from, import from another store. hexrd checks all secrets before it writes one, and
 skips those that exist, so you can run the command again after an interruption:
@@ -39,12 +39,12 @@ skips those that exist, so you can run the command again after an interruption:
 			switch {
 			case flags.hide && flags.from+flags.Prefix != "":
 				return exit.Usagef("--hide stores the variables of a .env file under their own names: remove --from and --prefix")
-			case !flags.hide && (flags.proxy.Proxies() || len(flags.allowedHosts) > 0):
+			case !flags.hide && (cmd.Flags().Changed("proxy") || len(flags.allowedHosts) > 0):
 				return exit.Usagef("--proxy and --allow-host require --hide")
 			case flags.from != "":
 				return importFrom(cmd, args[0], flags)
-			case flags.Split || flags.MapNames || flags.skipInvalid || cmd.Flags().Changed("replace"):
-				return exit.Usagef("--map-names, --split, --replace and --skip-invalid require --from")
+			case flags.Split || flags.MapNames || flags.skipInvalid:
+				return exit.Usagef("--map-names, --split and --skip-invalid require --from")
 			}
 			return importDotenv(cmd, args[0], flags)
 		},
@@ -52,21 +52,21 @@ skips those that exist, so you can run the command again after an interruption:
 	addScopeFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&flags.hide, "hide", false, "hide the keys that a broker can send, as a provisioner")
-	addProxyFlag(cmd, &flags.proxy, "with --hide: also hide the keys that need the proxy; use --proxy=only or --proxy, as in 'hexrd run'")
+	addProxyFlag(cmd, &flags.proxy, "with --hide: the mode of 'hexrd run'; --proxy=false leaves the keys that need the proxy readable (default: --proxy)")
 	f.StringSliceVar(&flags.allowedHosts, "allow-host", nil, "with --hide: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
 	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
 	f.StringVar(&flags.from, "from", "", "vault (with MOUNT/PATH instead of FILE), json or kubernetes (FILE may be - for standard input)")
 	f.BoolVar(&flags.Split, "split", false, "with --from: store each field of a secret as PATH/FIELD")
 	f.BoolVar(&flags.MapNames, "map-names", false, "with --from: turn names such as /prod/db or 'My App' into valid paths, and list them")
-	f.BoolVar(&flags.Replace, "replace", false, "with --from: write a new version of secrets that exist")
+	f.BoolVar(&flags.Replace, "replace", false, "replace a key that was rotated since its last import; with --from: write a new version of all secrets that exist")
 	f.BoolVar(&flags.skipInvalid, "skip-invalid", false, "with --from: skip secrets that fail the checks, and import the rest")
 	return cmd
 }
 
 func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if !isConfigured(cmd) {
-		return exit.Usagef("no cluster is configured. On your own machine use `hexrd run --import %s --proxy=only -- true`, "+
+		return exit.Usagef("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
 			"which also hides the keys of known services; for another cluster set %s and an identity", file, client.AddrEnv)
 	}
 	if flags.hide {
@@ -77,6 +77,7 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 		return exit.Usagef("%w. Nothing was imported", err)
 	}
 	variables := filledVariables(cmd, env)
+	replacesRotated := flags.Replace
 	flags.Replace, flags.Compare = true, !flags.dryRun
 	return withPlan(cmd, variables, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
 		if err := plan.Err(); err != nil {
@@ -84,6 +85,9 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 				err = exit.WrongUsage(err)
 			}
 			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		if err := plan.CheckReplaced(nil); err != nil && !replacesRotated {
+			return exit.Usagef("%w. To keep the stored one, remove its line. To replace it, add --replace. Nothing was imported", err)
 		}
 		if note := plan.CopiesNote(env); note != "" {
 			cmd.PrintErrln("hexrd:", note)
@@ -108,9 +112,9 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 // withPlan checks entries against the command's cluster and scope.
 func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config, do func(context.Context, *client.Client, *importer.Plan) error) error {
 	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
-		cfg.Scope = scope
+		cfg.Scope, cfg.DevDir = scope, calledDevDir(cmd)
 		if !cmd.Flags().Changed("agent") { // that names the agent, as --as does for a run
-			cfg.Outer, cfg.DevDir = called(cmd).Outer, calledDevDir(cmd)
+			cfg.Outer = called(cmd).Outer
 		}
 		plan := importer.NewPlan(entries, cfg)
 		if err := plan.Check(ctx, c); err != nil {

@@ -101,9 +101,6 @@ func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err e
 	if invalid > 0 {
 		return exit.Usagef("%d of %d secrets can't be imported: fix them, or use --skip-invalid. Nothing was imported", invalid, len(plan.Entries))
 	}
-	if !flags.hide { // which has warned already
-		plan.WarnOfRotated(cmd.ErrOrStderr(), calledDevDir(cmd), callerFlags(cmd))
-	}
 	for _, e := range plan.Entries {
 		if e.Skipped != "" {
 			err = showSkipped(cmd, e)

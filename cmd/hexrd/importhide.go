@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
@@ -17,7 +18,10 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 	if err != nil {
 		return err
 	}
-	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
+	to := importer.Provisioning{Proxy: flags.proxy, Replace: flags.Replace, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
+	if !cmd.Flags().Changed("proxy") {
+		to.Proxy, to.ProxyAssumed = devproject.ProxyOn, true
+	}
 	to.CallerFlags = callerFlags(cmd)
 	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
 	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {

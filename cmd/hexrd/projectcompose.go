@@ -19,7 +19,7 @@ the services with a placeholder in their environment. If you have your own overr
 
 Rootless Docker, Podman and remote engines are not supported. Hidden keys don't work during
 builds. Containers get no identity, so they can't call vault.get.`,
-		Example: "  hexrd run --import .env --proxy=only --rewrite -- true\n  hexrd project compose\n  docker compose up -d",
+		Example: "  hexrd run --import .env -- true\n  hexrd project compose\n  docker compose up -d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Caller, o.Services = devConfig(cmd), args
 			r, err := compose.Write(cmd.Context(), o)

@@ -19,13 +19,13 @@ import (
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// offerToHide asks whoever has typed a known service's key in a project whether to hide it. If so, it returns the binding, and the
-// command continues as with --broker. It also fills in v.Stored.
-func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, error) {
+// hideKnownKey returns the binding for a known service's key that is new in a project, and else nil. With a binding, the command
+// continues as with --broker. It also fills in v.Stored.
+func hideKnownKey(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, error) {
 	if visibility.Judge(*v).Preset.Name == "" {
 		return nil, nil
 	}
-	decided := repeatFlags(cmd, "file", "agent", "tenant", "scope") != "" // a script must not wait for an answer
+	decided := cmd.Flags().Changed("broker") || repeatFlags(cmd, "agent", "tenant", "scope") != "" // other agents or roles may need to read it
 	v.Stored = map[string]string{}
 	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
@@ -37,27 +37,21 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 		}
 		who, _ := c.WhoAmI(ctx)
 		decided = decided || who.GetClass() != "agent" // a provisioner has hidden the key, or made it readable
+		decided = decided || stored.All[v.Name] != nil // the program may depend on reading it
 		stored.Agent = hexrv1.SplitID(who.GetTakenFor())
 		_, err := quarantine.Filter(ctx, calledDevDir(cmd), stored)
 		return err
 	})
-	service, terminal := visibility.Judge(*v).Preset, hideTerminalOf(cmd)
-	if err != nil || decided || terminal == nil || !fitsPreset(*v, service) {
+	files := rewrittenFilesOf(projectOf(cmd))
+	for _, name := range files.Readable() {
+		v.Stored[name] = files.Get(name)
+	}
+	service := visibility.Judge(*v).Preset
+	if err != nil || decided || !fitsPreset(*v, service) || service.NeedsProxyIn(v.Name) && !proxyModeOf(cmd).Proxies() {
 		return nil, err
 	}
 	if note := service.NoteFor(v.Name, proxyModeOf(cmd).SetsBaseURLs()); note != "" {
 		cmd.PrintErrln("hexrd: note:", note)
-	}
-	if !terminal.Confirm("Hide " + v.Name + ", so that nobody can read it and it goes only to " + targets.Summary(service.Binding(), " and ") + "? [y/N] ") {
-		return nil, nil
-	}
-	if service.NeedsProxyIn(v.Name) {
-		if !proxyModeOf(cmd).Proxies() {
-			cmd.PrintErrln("hexrd: runs in this project now use --proxy, which the key needs")
-		}
-		if err := devproject.RememberProxy(cmd.Context(), calledDevDir(cmd), projectOf(cmd)); err != nil {
-			return nil, err
-		}
 	}
 	cmd.SetContext(context.WithValue(cmd.Context(), callerKey{}, nil)) // --broker needs another identity
 	binding, err := targets.ForValue(v.Value, service.Binding(), nil)

@@ -11,13 +11,16 @@ import (
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// putWithMode is targets.Put, except that a project's placeholder follows its key from one mode to another, such as sk_test_ to
-// sk_live_. old is the version that the put replaces, or nil.
+// putWithMode is targets.Put, except that a project's placeholders keep working. They keep their random part, and follow their key
+// from one mode to another, such as sk_test_ to sk_live_. old is the version that the put replaces, or nil.
 func putWithMode(ctx context.Context, cmd *cobra.Command, c *client.Client, path string, value []byte, o client.PutOptions, old *hexrv1.SecretInfo) (*hexrv1.PutResponse, error) {
-	if projectOf(cmd) == "" || presets.Mode(string(value)) == "" {
+	if projectOf(cmd) == "" || presets.Mode(string(value)) == "" && len(o.Binding.GetTargets()) == 0 {
 		return targets.Put(ctx, c, path, value, o)
 	}
 	before := inheritedBinding(ctx, c, path, o.Scope)
+	if random := targets.Random(before.GetLead()); random != "" && len(o.Binding.GetTargets()) > 0 {
+		o.Binding = targets.WithRandom(targets.WithLead(string(value), o.Binding, before), random)
+	}
 	binding := targets.FollowMode(string(value), o.Binding, before)
 	if binding != o.Binding && o.Expected == nil { // the copied binding must not replace that of a concurrent put
 		o.Expected = new(old.GetVersion())

@@ -39,7 +39,7 @@ var (
 		Name: "last-runs", Files: []string{"*/agent"}, prefix: byDirectory,
 		Fresh: Delete, Restore: Replace, Forget: Delete,
 	}
-	// Receipts recognize the values of hidden keys. A .superseded mark says that another file has replaced a placeholder's key.
+	// Receipts recognize the values of hidden keys. Nothing reads the .superseded marks, which the backups of 0.10.0 have.
 	Receipts = Kind{
 		Name: "imported", Files: []string{hash, hash + ".[0-9]*", hash + ".superseded"},
 		Fresh: Delete, Backup: Copy, Restore: Replace,
@@ -60,10 +60,10 @@ var (
 		What:  "what sandboxed programs saved in their home",
 		Fresh: Report, Forget: Report,
 	}
-	// Originals may be the only readable copies of hidden keys, so nothing deletes them.
+	// Originals are the .env files that 0.10.0 saved before it rewrote them. They may have keys that no cluster has, so nothing deletes them.
 	Originals = Kind{
 		Name: "hexrd-originals", Shared: true, Files: []string{"*/[0-9]*.*"}, prefix: byDirectory,
-		What:  "the copies that --rewrite saved",
+		What:  "the copies of .env files that hexrd 0.10.0 saved",
 		Fresh: Report, Forget: Report,
 	}
 )

@@ -63,5 +63,7 @@ func (p Project) ProxyMode() ProxyMode {
 	return ProxyOff
 }
 
-// SetProxyMode makes the project remember m.
-func (p *Project) SetProxyMode(m ProxyMode) { p.Proxy, p.ProxyOnly = m.Proxies(), m == ProxyOnly }
+// SetProxyMode makes the project remember m as the user's choice.
+func (p *Project) SetProxyMode(m ProxyMode) {
+	p.Proxy, p.ProxyOnly, p.ProxyAssumed = m.Proxies(), m == ProxyOnly, false
+}

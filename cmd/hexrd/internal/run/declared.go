@@ -115,6 +115,13 @@ func (r *run) adopt(ctx context.Context) (added *devproject.Project, err error) 
 		return nil, nil
 	}
 	agent := caller.AgentOf(r.ids)
+	project := devproject.New(r.place.Dir, agent)
+	if inUse, err := r.place.HasSecrets(ctx, agent); err != nil {
+		return nil, err
+	} else if inUse { // its programs may rely on base URLs
+		project.SetProxyMode(devproject.ProxyOff)
+	}
+	project.Implicit = true
 	err = devproject.Update(ctx, caller.DevDir(), func(latest devproject.Projects) (devproject.Projects, error) {
 		if len(latest.Nearest(r.place.Dir)) > 0 { // another run came first
 			return latest, nil
@@ -123,7 +130,7 @@ func (r *run) adopt(ctx context.Context) (added *devproject.Project, err error) 
 			r.Caller.Say("the project of %s is %s. To use commands such as `hexrd put` here too, run `hexrd project link %[1]s`", agent, hexrv1.Printable(other.Dir))
 			return latest, nil
 		}
-		added = &devproject.Project{Dir: r.place.Dir, Agent: agent, Implicit: true}
+		added = &project
 		r.Caller.Say("remembering %s for this directory", agent)
 		return latest.With(*added), nil
 	})

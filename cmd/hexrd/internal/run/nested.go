@@ -37,7 +37,7 @@ func (r *run) nest(ctx context.Context, flags client.Config) error {
 	if r.Proxy == nil {
 		r.proxy = outer.Mode.WithProxy()
 	}
-	r.nested = program.Nested{Proxy: outer.Proxy}
+	r.nested, r.around = program.Nested{Proxy: outer.Proxy}, outer.Project
 	if r.As == "" {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/receipts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
@@ -111,11 +111,11 @@ func leftSandboxByLink(w caller.Workplace) bool {
 }
 
 // connectSandbox leads the sandbox to the front and the cluster, unless the program could read a hidden key there.
-func (r *run) connectSandbox(ctx context.Context, access *program.Access, front program.Front) (err error) {
+func (r *run) connectSandbox(ctx context.Context, access *program.Access, front program.Front, project devproject.Project) (err error) {
 	if err := r.admit(ctx, access.Agents()); err != nil {
 		return err
 	}
-	if err := r.checkLeftovers(ctx, access.Hidden()); err != nil {
+	if err := r.checkLeftovers(ctx, access.Hidden(), project); err != nil {
 		return err
 	}
 	var cluster client.Config
@@ -125,7 +125,7 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 		}
 		cluster.BundleFile = dev.Layout{Dir: r.who.DevDir}.Bundle()
 	}
-	if err := r.plan.Connect(ctx, front.Endpoints, cluster); err != nil {
+	if err := r.plan.Connect(ctx, front.Endpoints, cluster, project); err != nil {
 		return err
 	}
 	if err := r.plan.Seed(ctx, program.Name(r.Command)); err != nil {
@@ -135,9 +135,8 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 }
 
 // checkLeftovers looks for hidden keys in the sandbox's .env files. One may be a subproject's, so the keys of all projects count.
-func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err error) {
-	rewritten := r.rewritten()
-	files, place := append(r.plan.DotenvFiles(), r.relative(rewritten.Project, rewritten.Files)...), r.place
+func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo, project devproject.Project) (err error) {
+	files, place := append(r.plan.DotenvFiles(), r.relative(project.Path(), project.Rewritten)...), r.place
 	for i, file := range files {
 		files[i] = caller.Absolute(file)
 	}
@@ -152,7 +151,7 @@ func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err
 		return err
 	}
 	for _, file := range files {
-		if keys := importer.KeysNamedIn(file, r.who.DevDir, own); len(keys) > 0 {
+		if keys := receipts.KeysNamedIn(file, r.who.DevDir, own); len(keys) > 0 {
 			r.Caller.Say("warning: the program can read %q, which may hold the hidden %s. If it does, remove those lines. "+
 				"Otherwise store each key again with `hexrd put NAME`, so that hexrd can compare them", file, notice.ShortList(keys))
 		}
@@ -163,7 +162,7 @@ func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err
 // refuseKeysIn fails if one of the files that a sandbox shows holds a hidden key.
 func refuseKeysIn(files []string, devDir string, hidden []*hexrv1.SecretInfo) error {
 	for _, file := range files {
-		if keys := importer.KeysLeftIn(file, devDir, hidden); len(keys) > 0 {
+		if keys := receipts.KeysLeftIn(file, devDir, hidden); len(keys) > 0 {
 			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
 		}
 	}

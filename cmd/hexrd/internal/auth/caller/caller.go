@@ -147,7 +147,7 @@ func (cfg Config) devAdvice(ctx context.Context, here devproject.Projects) (stri
 	}
 	advice := "To use the dev cluster, put `hexrd dev exec " + shell.Word(id) + " --` before this command. "
 	if cfg.UsesProject {
-		advice = "For a project, change to its directory (`hexrd project list`), or create one here with `hexrd run --import /dev/null --proxy=only -- true`. " + advice
+		advice = "For a project, change to its directory (`hexrd project list`), or create one here with `hexrd run --import /dev/null -- true`. " + advice
 	}
 	return advice, err
 }

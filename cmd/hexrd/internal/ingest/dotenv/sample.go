@@ -3,6 +3,7 @@ package dotenv
 import (
 	"strings"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
@@ -34,4 +35,9 @@ func IsSampleFor(setting bool, value string) bool {
 // IsUnfilled reports whether a variable is empty or holds a sample, as in a template.
 func (v Variable) IsUnfilled() bool {
 	return v.Value == "" || IsSampleFor(!visibility.HasSecretName(v.Name), v.Value)
+}
+
+// IsNoKey reports whether a value only stands for a key: it is empty, or has a sample or a placeholder.
+func IsNoKey(value string) bool {
+	return value == "" || IsSample(value) || strings.Contains(value, hexrv1.PlaceholderMark)
 }

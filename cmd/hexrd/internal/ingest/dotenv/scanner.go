@@ -39,7 +39,8 @@ type statement struct {
 	raw        string // the value, without those quotes
 	comment    string
 
-	fromEnd, rawFromEnd int // how many bytes before the end of the file source and raw start
+	rawFromEnd     int // how many bytes before the end of the file raw starts
+	commentFromEnd int // likewise for comment
 }
 
 func (s statement) unescaped() string {
@@ -57,6 +58,30 @@ type scanner struct {
 	left string
 	at   Position // where left starts
 	warn func(Position, string)
+
+	stopsAtMarker bool                                        // a line with a Marker counts as a statement
+	onComment     func(at Position, text string, fromEnd int) // gets each comment that has a line of its own; may be nil
+}
+
+// atMarker reports whether the next line is a Marker and a whole assignment.
+func (s *scanner) atMarker() bool {
+	rest, marked := strings.CutPrefix(s.left, Marker)
+	if !marked || !s.stopsAtMarker {
+		return false
+	}
+	rest, _, _ = strings.Cut(rest, "\n")
+	st, err := (&scanner{left: rest}).statement()
+	return err == nil && !st.bare
+}
+
+// takeComment consumes the rest of a line, if it has at most a comment. It returns the groups of commentLine, or nil, and how many
+// bytes before the end of the file the comment starts.
+func (s *scanner) takeComment() (groups []string, fromEnd int) {
+	fromEnd = len(s.left)
+	if groups = s.take(commentLine); groups != nil {
+		fromEnd -= strings.Index(groups[0], groups[1])
+	}
+	return groups, fromEnd
 }
 
 func (s *scanner) advance(n int) (passed string) {
@@ -81,9 +106,15 @@ func (s *scanner) comments() string {
 	var flagsAt Position
 	for {
 		at := s.at
-		line := s.take(commentLine)
+		if s.atMarker() {
+			return strings.Join(flags, " ")
+		}
+		line, fromEnd := s.takeComment()
 		if line == nil {
 			return strings.Join(flags, " ")
+		}
+		if s.onComment != nil && line[1] != "" {
+			s.onComment(at, line[1], fromEnd)
 		}
 		if found := flagsComment().FindStringSubmatch(line[1]); found != nil {
 			flags, flagsAt = append(flags, found[1]), at
@@ -114,7 +145,7 @@ func (s *scanner) statement() (st statement, err error) {
 	if st.quotedName = st.name[0] == '\''; st.quotedName {
 		st.name = strings.Trim(st.name, "'")
 	}
-	st.fromEnd, st.rawFromEnd = len(start), len(s.left)
+	st.rawFromEnd = len(s.left)
 	if !st.bare {
 		if st.quote, st.raw, err = s.value(); err != nil {
 			return st, err
@@ -124,7 +155,7 @@ func (s *scanner) statement() (st statement, err error) {
 		st.rawFromEnd = len(st.raw) + len(st.quote) + len(s.left)
 	}
 	st.source = start[:len(start)-len(s.left)]
-	rest := s.take(commentLine)
+	rest, fromEnd := s.takeComment()
 	switch {
 	case st.bare && (rest == nil || !bareName.MatchString(st.name)):
 		return st, errSyntax
@@ -133,7 +164,7 @@ func (s *scanner) statement() (st statement, err error) {
 	case st.quote == "" && strings.Contains(st.raw, "-----BEGIN") && !strings.Contains(st.raw, "-----END"):
 		return st, errPEM // the next lines would pass for names
 	}
-	st.source, st.comment = st.source+leadingSpace().FindString(rest[0]), rest[1]
+	st.source, st.comment, st.commentFromEnd = st.source+leadingSpace().FindString(rest[0]), rest[1], fromEnd
 	return st, nil
 }
 

@@ -3,9 +3,7 @@ package importer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -23,10 +21,10 @@ func isDatabase(value string, before *hexrv1.Binding) bool {
 // bindDatabase returns the binding for a PostgreSQL URL, or else advice. Hiding takes --allow-host, because the broker requires
 // verified TLS and may fail to reach a database that the program can reach.
 func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hexrv1.Binding, advice string, _ error) {
-	t, err := hideableDatabase(v.Value)
+	t, err := targets.HideableDatabase(v.Value)
 	switch {
 	case err != nil && before != nil:
-		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run `%s`", err, p.unhideCommand(v.Name))
+		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run %s", err, p.unhideCommand(v.Name))
 	case err != nil:
 		return nil, "(" + err.Error() + ")", nil
 	case before != nil && pgurl.Text(targets.Database(before)) == pgurl.Text(t): // only the password or the driver's settings differ
@@ -78,35 +76,8 @@ func (p planner) keywordAdvice(value string) string {
 	case password == "":
 		return ""
 	case !targets.IsHost(host):
-		return "(" + errDatabaseHost.Error() + ")"
+		return "(" + targets.ErrDatabaseHost.Error() + ")"
 	default:
 		return "write it as postgresql://ROLE:PASSWORD@HOST/DATABASE, then: " + p.command(false, host)
 	}
-}
-
-var errDatabaseHost = errors.New("the broker needs TLS and a full DNS name")
-
-func hideableDatabase(url string) (*hexrv1.Target, error) {
-	t, password, err := pgurl.Parse(url)
-	switch {
-	case err != nil:
-		return nil, err
-	case !targets.IsHost(t.GetHost()):
-		return nil, errDatabaseHost
-	case password == "":
-		return nil, errors.New("the URL has no password")
-	}
-	return t, nil
-}
-
-// holdsCopy reports whether text reveals a hidden value. For a PostgreSQL URL, that is its password. A short password or one such as
-// "postgres" appears in unrelated text, so it must be all of the text or another connection string's password.
-func holdsCopy(text, hidden string) bool {
-	if _, password, _ := pgurl.Parse(hidden); password != "" {
-		_, keyword := pgurl.Keywords(text)
-		if _, other, _ := pgurl.Parse(text); text == password || keyword == password || other == password || len(password) >= 12 && strings.Contains(text, password) {
-			return true
-		}
-	}
-	return strings.Contains(text, hidden)
 }

@@ -1,16 +1,18 @@
 package importer
 
 import (
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"path/filepath"
+
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // CopiesNote returns one line that names the plan's secrets which env copies into others of them, or "".
 func (p *Plan) CopiesNote(env *dotenv.Env) string {
 	isStored := func(name string) bool {
 		e := p.find(p.cfg.Prefix + name)
-		return e != nil && e.Skipped == "" && !e.unfilled
+		return e != nil && e.Skipped == "" && !e.unfilled && !e.hasPlaceholder
 	}
 	isSecret := func(name string) bool {
 		if !isStored(name) {
@@ -25,15 +27,10 @@ func (p *Plan) CopiesNote(env *dotenv.Env) string {
 // sayMissedOverrides warns of the stored variables that an earlier import has built from a value which this one changes. Only the
 // earlier files show that, so it needs them to be still in the project.
 func (p planner) sayMissedOverrides() {
-	if !p.inDev() {
-		return
-	}
-	projects, _ := devproject.Load(p.Dir) // the import has read them before
-	project, _ := projects.At(p.Project).Of(p.agent())
 	var earlier dotenv.Env
-	for _, file := range project.Files {
-		if !p.isAmong(p.paths, file) {
-			addProjectFile(&earlier, project, file)
+	for _, file := range p.Before.Files {
+		if text, _ := textfile.ReadRegular(filepath.Join(p.Before.Path(), file)); !p.isImported(file) { // it may be gone
+			_ = earlier.Parse(file, text) // its own import reports mistakes
 		}
 	}
 	isStored := func(v dotenv.Variable) bool {

@@ -2,16 +2,13 @@ package importer
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Dotenv is the content of the files of `hexrd run --import`.
@@ -57,9 +54,3 @@ func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 func (d *Dotenv) allows(host string) bool { return slices.Contains(d.allowedHosts, host) }
 
 func nothingImported(err error) error { return exit.Usagef("%w. Nothing was imported", err) }
-
-// addProjectFile adds to env the variables of a file that a project has imported earlier.
-func addProjectFile(env *dotenv.Env, project devproject.Project, file string) {
-	text, _ := textfile.ReadRegular(filepath.Join(project.Path(), file)) // it may be gone
-	_ = env.Parse(file, text)                                            // its own import reports mistakes
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/receipts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
@@ -37,5 +38,5 @@ func (p *Plan) changesValue(ctx context.Context, c *client.Client, e *Entry, sto
 			return err == nil && env.Get(e.Path) != "" && env.Get(e.Path) != string(e.Value)
 		})
 	}
-	return !e.sameValue && !HasReceipt(p.cfg.DevDir, stored[i], e.Value) && !holds(ctx, c, stored[i], e.Value)
+	return !e.sameValue && !receipts.Has(p.cfg.DevDir, stored[i], e.Value) && !holds(ctx, c, stored[i], e.Value)
 }

@@ -84,7 +84,7 @@ func (e *Entry) validate() error {
 		return ErrPath
 	case len(e.Value) > maxValue:
 		return errTooLarge
-	case bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
+	case !e.hasPlaceholder && bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
 		return errors.New("it contains a `hexrd run` placeholder, not a key")
 	case bytes.Contains(e.Value, []byte("ENC[AES256_GCM,")):
 		return errors.New("it is encrypted: import the output of `sops decrypt`")

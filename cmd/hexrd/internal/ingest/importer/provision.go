@@ -20,7 +20,10 @@ type Provisioning struct {
 	DevDir string               // empty: this is another cluster
 	Proxy  devproject.ProxyMode // how the program runs
 	DryRun bool
-	Log    io.Writer
+
+	ProxyAssumed bool // the user has not chosen Proxy, so a key that programs can read stays readable if it needs the proxy
+	Replace      bool // the user gave --replace
+	Log          io.Writer
 
 	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
 }
@@ -31,7 +34,11 @@ func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	return planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, NewProject: len(bindingsOf(kept)) == 0, Log: to.Log}, prod: to, kept: kept}.run(ctx, to.Client, to.Client)
+	as := Dev{Proxy: to.Proxy, Replace: to.Replace, Log: to.Log}
+	if !to.ProxyAssumed {
+		as.Flags = " " + to.Proxy.Flag()
+	}
+	return planner{Dotenv: d, Dev: as, prod: to, kept: kept}.run(ctx, to.Client, to.Client)
 }
 
 // listStored returns what the scope's programs get, without the values.

@@ -7,6 +7,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/receipts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 )
 
@@ -31,7 +32,7 @@ func (r Recorder) Import(ctx context.Context, entries ...*Entry) (err error) {
 		case e.Stored.GetBinding() == nil:
 			plain = append(plain, e.Stored)
 		case err == nil:
-			err = r.keepReceipt(e.Stored, e.Value)
+			err = receipts.Keep(r.DevDir, e.Stored, e.Value, r.Checked)
 		}
 	}
 	return notRecorded(errors.Join(err, quarantine.Accept(ctx, r.DevDir, plain...)))
@@ -74,7 +75,7 @@ func (r Recorder) Rollback(ctx context.Context, c *client.Client, path string, o
 			original.CreatedAt = v.GetCreatedAt()
 		}
 	}
-	return done, notRecorded(errors.Join(err, readReceipt(r.DevDir, original).write(r.DevDir, done, false)))
+	return done, notRecorded(errors.Join(err, receipts.Copy(r.DevDir, original, done)))
 }
 
 // Undelete restores a deleted secret, and records that no sandbox did so.

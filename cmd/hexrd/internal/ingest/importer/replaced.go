@@ -2,13 +2,11 @@ package importer
 
 import (
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/receipts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
@@ -17,7 +15,7 @@ import (
 // The label holds the version's number, because rotations and rollbacks copy labels.
 const importedLabel = "hexrd-imported"
 
-// noteReplaced labels an entry that replaces a stored key, and records whether that key was rotated.
+// noteReplaced labels an entry that replaces a stored key, and records that key.
 func (p *Plan) noteReplaced(e *Entry, stored *hexrv1.SecretInfo) {
 	if stored == nil || stored.GetBinding() == nil && visibility.Judge(p.Variable(e)).Kind == visibility.Plain {
 		return
@@ -25,24 +23,31 @@ func (p *Plan) noteReplaced(e *Entry, stored *hexrv1.SecretInfo) {
 	if e.At.Line != 0 && e.Labels == nil { // the labels of another store stay as they are
 		e.Labels = map[string]string{importedLabel: strconv.FormatUint(stored.GetVersion()+1, 10)}
 	}
-	if isLive(stored) && stored.GetVersion() > 1 && stored.GetMetadata()[importedLabel] != strconv.FormatUint(stored.GetVersion(), 10) {
-		e.rotated = stored
+	if isLive(stored) {
+		e.replaces = stored
 	}
 }
 
-// WarnOfRotated names the rotated keys that the plan replaces, unless a receipt in devDir shows that the value stays the same.
-// callerFlags end each recommended command.
-func (p *Plan) WarnOfRotated(w io.Writer, devDir, callerFlags string) {
+// isRotated reports whether something other than an import has replaced a secret's value.
+func isRotated(s *hexrv1.SecretInfo) bool {
+	return s.GetVersion() > 1 && s.GetMetadata()[importedLabel] != strconv.FormatUint(s.GetVersion(), 10)
+}
+
+// CheckReplaced fails if the plan may bring back a key that was replaced. A receipt tells for sure. Without one, any value may be the
+// old one of a rotated key. isChosen reports whether the user has switched to an entry's key on purpose, and may be nil.
+func (p *Plan) CheckReplaced(isChosen func(path string) bool) error {
 	for _, e := range p.Pending() {
-		s := e.rotated
-		if s == nil || e.sameValue || devDir != "" && HasReceipt(devDir, s, e.Value) {
+		s, devDir := e.replaces, p.cfg.DevDir
+		if s == nil || e.sameValue || e.leaked != 0 || devDir != "" && receipts.Has(devDir, s, e.Value) {
 			continue
 		}
-		undo := fmt.Sprintf("rollback %s --version %d", e.Path, s.GetVersion())
-		if e.binding != nil && !proto.Equal(e.binding, s.GetBinding()) { // the cluster may refuse a rollback
-			undo = "put " + e.Path
+		hasReceipts, when := devDir != "" && s.GetBinding() != nil, s.GetCreatedAt().AsTime().Local().Format(time.DateTime)
+		switch {
+		case !hasReceipts && isRotated(s):
+			return e.locate(fmt.Errorf("the stored key was replaced on %s, so the file may have the old one", when))
+		case hasReceipts && receipts.HasEarlier(devDir, s, e.Value) && (isRotated(s) || isChosen == nil || !isChosen(e.Path)):
+			return e.locate(fmt.Errorf("the file has an old key, which was replaced on %s", when))
 		}
-		_, _ = fmt.Fprintf(w, "hexrd: warning: this import replaces %s, which was rotated on %s. If the imported key is the old one, "+
-			"restore the new one with `hexrd %s --scope '%s'%s`\n", e.Path, s.GetCreatedAt().AsTime().Local().Format(time.DateTime), undo, s.GetScope(), callerFlags)
 	}
+	return nil
 }

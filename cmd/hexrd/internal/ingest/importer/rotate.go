@@ -29,7 +29,7 @@ func (p planner) withNewUser(key string, b *hexrv1.Binding) *hexrv1.Binding {
 		}
 		for _, v := range p.env.Variables() {
 			related := strings.HasPrefix(v.Name, service+"_") || len(t.GetName()) >= minUniqueUser
-			if related && p.kept.Plain[v.Name] == t.GetName() && v.Value != t.GetName() && p.canBeUser(v.Name) {
+			if related && p.earlier[v.Name] == t.GetName() && v.Value != t.GetName() && p.canBeUser(v.Name) {
 				t.Name = v.Value
 				break
 			}
@@ -86,7 +86,7 @@ func (p planner) bindWebhookAgain(v dotenv.Variable, before *hexrv1.Binding) (*h
 	}
 	switch {
 	case err != nil || targets.HasToken(at.GetPrefix()) || !targets.HasToken(key):
-		return nil, fmt.Errorf("is hidden, but its new URL does not have one key at its end. To let the program read it, first run `%s`", p.unhideCommand(v.Name))
+		return nil, fmt.Errorf("is hidden, but its new URL does not have one key at its end. To let the program read it, first run %s", p.unhideCommand(v.Name))
 	case !targets.Reaches(before, base) && !p.allows(at.GetHost()):
 		return nil, bindingChanged(before, "its new value", at.GetHost())
 	}

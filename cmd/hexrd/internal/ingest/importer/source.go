@@ -35,7 +35,7 @@ type Entry struct {
 	unfilled  bool    // its line in a .env file is empty, or has a sample
 	undecoded rawJSON // an object that is too large unless it is split
 
-	rotated *hexrv1.SecretInfo // the version that it replaces, if a rotation wrote that
+	replaces *hexrv1.SecretInfo // the version that it replaces, if that may be a key
 
 	// Only an import into the dev cluster sets these.
 	verdict   visibility.Verdict
@@ -45,6 +45,11 @@ type Entry struct {
 	writer    *client.Client  // nil: the caller
 	routine   bool            // a dev cluster accepts it, so a rehearsal would only clutter the audit
 	sameValue bool            // the stored value is readable and equal, although the binding may change
+	marked    bool            // its line starts with dotenv.Marker
+
+	hasPlaceholder  bool   // Value has the placeholder of a hidden key, on purpose
+	getsPlaceholder bool   // the import has put it there, instead of that key
+	leaked          uint64 // the stored version, if that holds a hidden key
 }
 
 // flatten turns an entry's fields into one value, or with split into an entry each.
@@ -83,7 +88,7 @@ func isBinary(field any) bool {
 
 // FromVariable returns the entry for a line of a .env file.
 func FromVariable(v dotenv.Variable) Entry {
-	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At, unfilled: v.IsUnfilled()}
+	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At, unfilled: v.IsUnfilled(), marked: v.Marked}
 }
 
 // locate adds the entry's origin to an error.

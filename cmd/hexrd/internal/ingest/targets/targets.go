@@ -17,6 +17,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/internal/pgurl"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // placeFlags exclude each other.
@@ -185,4 +186,13 @@ func Database(b *hexrv1.Binding) *hexrv1.Target {
 		return all[0]
 	}
 	return nil
+}
+
+// ServiceOf returns the service that a binding names, or else the one whose key belongs in the variable. b may be nil.
+func ServiceOf(name string, b *hexrv1.Binding) presets.Service {
+	service, found := presets.Find(func(s presets.Service) bool { return s.Name == b.GetService() })
+	if !found {
+		service, _ = presets.Of(name)
+	}
+	return service
 }

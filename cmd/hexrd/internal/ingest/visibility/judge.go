@@ -114,6 +114,11 @@ func IsSendable(value string) bool {
 	return len(value) <= 8<<10 && headerValue.MatchString(value) && !strings.Contains(value, hexrv1.PlaceholderMark)
 }
 
+// IsUsedLocally reports whether a variable's name shows that the program computes with its value, or gives it to browsers.
+func IsUsedLocally(name string) bool {
+	return browserName.MatchString(name) || isLocal(name) && localUse.MatchString(strings.Replace(name, "_SECRET_KEY", "_KEY", 1))
+}
+
 func isLocal(name string) bool {
 	_, known := presets.Of(name)
 	return !known && (localUse.MatchString(name) || ownKey.MatchString(name))

@@ -11,7 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 )
 
-// A Compose file may use ${NAME} for a variable that --rewrite has commented out. No override file can set that.
+// A Compose file may use ${NAME} for a variable that an import has commented out. No override file can set that.
 
 // standIns gives those variables placeholders, so that ${NAME:?} loads and the services that use one stand out.
 func standIns() (env []string) {

@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/envfiles"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
@@ -41,7 +42,7 @@ func keysOf(stored calls.Stored) (keys []*key) {
 		switch group := visibility.Of(info); {
 		case group == visibility.Readable && value != "":
 			keys = append(keys, &key{info, value, needleOf(value)})
-		case group == visibility.Hidden && targets.Database(info.GetBinding()) == nil:
+		case group == visibility.Hidden && targets.Database(info.GetBinding()) == nil && !envfiles.IsInactive(name):
 			lead := info.GetBinding().GetLead()
 			keys = append(keys, &key{info, "", lastSegment(lead) + broker.Placeholder(name)})
 		}

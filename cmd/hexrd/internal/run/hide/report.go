@@ -96,7 +96,7 @@ func (s *Session) conclude(ctx context.Context) error {
 	} else {
 		s.say("hexrd: from now on, start the program with `hexrd run --as %s %s`", s.store.agentName(), s.cfg.Proxy.Flag())
 	}
-	if s.cfg.Rewrites {
+	if s.cfg.Dotenv != nil && len(s.cfg.Dotenv.Project.Rewritten) > 0 {
 		s.say("hexrd: rotate any of these keys that the program may have kept while it could read them")
 	} else {
 		s.say("hexrd: remove these keys from .env files, and rotate any that the program may have kept while it could read them")

@@ -57,7 +57,7 @@ func (f *front) sayReadable(subject string, vars map[string]string) {
 	}
 }
 
-// CommentedOut returns the variables that --rewrite has taken out of the files of the working directory's project.
+// CommentedOut returns the variables that an import has commented out in the files of the working directory's project.
 func CommentedOut() (names []string) {
 	w, err := caller.LoadWorkplace()
 	if err != nil {
@@ -85,7 +85,7 @@ func (f *front) containerVariables(e program.Env) map[string]string {
 		}
 	}
 	if f.Proxy == devproject.ProxyOnly {
-		maps.Copy(vars, baseURLsOfKeys(e.Vars))
+		maps.Copy(vars, baseURLsOfKeys(e.Vars, f.access.Readable()))
 	}
 	direct := "127.0.0.1,localhost," + BridgeHost
 	vars["NO_PROXY"], vars["no_proxy"], vars["NODE_USE_ENV_PROXY"] = direct, direct, "1"
@@ -93,14 +93,14 @@ func (f *front) containerVariables(e program.Env) map[string]string {
 	return vars
 }
 
-// baseURLsOfKeys returns the stored URLs of gateways, without which their keys' placeholders would go to the public services.
-func baseURLsOfKeys(vars map[string]string) map[string]string {
+// baseURLsOfKeys returns the URLs of gateways, without which the placeholders among vars would go to the public services.
+func baseURLsOfKeys(vars, readable map[string]string) map[string]string {
 	urls := map[string]string{}
 	for key, value := range vars {
 		preset, _ := presets.Of(key)
 		for _, name := range preset.Base.Variables {
-			if vars[name] != "" && targets.IsPlaceholder(value) {
-				urls[name] = vars[name]
+			if readable[name] != "" && targets.IsPlaceholder(value) {
+				urls[name] = readable[name]
 			}
 		}
 	}

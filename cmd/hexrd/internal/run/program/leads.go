@@ -16,7 +16,7 @@ func (f *front) requireLeads(keys []*hexrv1.SecretInfo, vars map[string]string) 
 	for _, key := range keys {
 		path := key.GetPath()
 		guessable := targets.Guessable(key.GetBinding()) || slices.Contains(f.opts.Guessable, path)
-		if !guessable && slices.Contains(given, placeholderOf(path, key.GetBinding())) {
+		if !guessable && slices.Contains(given, targets.Placeholder(path, key.GetBinding())) {
 			f.leads[path] = key.GetBinding()
 		}
 	}

@@ -28,7 +28,11 @@ func (a *Access) restrict(only []string) error {
 	}
 	all, named := a.roles[0].secrets.all, a.named
 	for i, name := range only {
-		if named[name] != "" {
+		if named[name] != "" || a.namedInFiles[name] != "" {
+			continue
+		}
+		if a.cfg.Dotenv.Get(name) != "" && all[name] == nil {
+			a.namedInFiles[name] = name
 			continue
 		}
 		variable, path, err := findVariable(all, name)
@@ -59,10 +63,10 @@ func (a *Access) restrict(only []string) error {
 // warnOfBaseURLs warns if the program gets a key without the base URL that is stored beside it. Its client would then send
 // a gateway's key to the public service.
 func (a *Access) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo) {
-	for _, name := range slices.Sorted(maps.Keys(a.named)) {
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(a.named)), slices.Sorted(maps.Keys(a.namedInFiles))) {
 		service, _ := presets.Of(name)
 		for _, base := range service.ServerVariables() {
-			if all[base] != nil && a.named[base] == "" {
+			if exists := all[base] != nil || a.cfg.Dotenv.Get(base) != ""; exists && !a.isNamed(base) {
 				a.Say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
 			}
 		}

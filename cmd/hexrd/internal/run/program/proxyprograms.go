@@ -1,12 +1,16 @@
 package program
 
 import (
+	"debug/buildinfo"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -25,6 +29,25 @@ func Name(command []string) string {
 		}
 	}
 	return ""
+}
+
+// ignoreProxy are the programs whose runtimes trust neither the proxy's CA nor its password.
+var ignoreProxy = []string{"java", "mvn", "mvnw", "gradle", "gradlew", "wrangler"}
+
+// CannotUseProxy reports whether a command clearly starts a program that reaches the broker only through base URLs.
+func CannotUseProxy(command []string) bool {
+	name := Name(command)
+	if runtime.GOOS != "darwin" || len(command) == 0 || slices.Contains(ignoreProxy, name) {
+		return slices.Contains(ignoreProxy, name)
+	}
+	path, _ := exec.LookPath(command[0]) // Go asks macOS to verify certificates, and the go command is such a program too
+	_, err := buildinfo.ReadFile(path)
+	return err == nil
+}
+
+// AskForMode is the refusal for a program that CannotUseProxy.
+func AskForMode(command []string, remedy string) error {
+	return exit.Usagef("%s cannot use hexrd's HTTPS proxy, so choose a mode. %s. See docs/run.md#proxy-modes", hexrv1.Printable(Name(command)), remedy)
 }
 
 // preferProxy turns on the proxy for a program that cannot use the base URL of its brokered key. It returns the variables that the

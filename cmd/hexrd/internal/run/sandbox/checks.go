@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // DotenvFiles searches dotenvDepth levels of every path, and deeper in the project's repository until it has seen dotenvEntries.
@@ -30,7 +30,7 @@ func (p *Plan) checkHidden(cfg Config, homes string) error {
 			return err
 		}
 	}
-	if err := p.refuseAnyOf(originals.Root(), "the saved originals of .env files"); err != nil {
+	if err := p.refuseAnyOf(dev.RealPath(localstate.Originals.Path("")), "the saved originals of .env files"); err != nil {
 		return err
 	}
 	stdin, _ := os.Stdin.Stat()

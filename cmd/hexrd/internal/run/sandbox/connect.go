@@ -37,7 +37,7 @@ func (p *Plan) Redirect(path string) (string, error) {
 }
 
 // Connect completes the plan. With a zero cluster, the program has no identity. Call it before Redirect.
-func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.Config) error {
+func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.Config, project devproject.Project) error {
 	if err := p.refuse(dev.RealPath(e.Dir), "the sockets of other sandboxes"); err != nil {
 		return exit.WrongUsage(err)
 	}
@@ -51,7 +51,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	p.Proxy, p.Nodes, p.Outbound = e.Proxy, cluster.Addrs, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
 		bundle, err := os.ReadFile(cluster.BundleFile)
-		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e, cluster.Addrs)); err != nil {
+		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e, cluster.Addrs, project)); err != nil {
 			return err
 		}
 	}

@@ -22,12 +22,16 @@ type Outer struct {
 	Workload      string // the Workload API, as a URL
 	Broker, Proxy string // a socket, and the front's URL
 	Mode          devproject.ProxyMode
+	Project       devproject.Project // only says which files the program loads
 }
 
 // offerNestedRuns is only for a sandbox that has an identity.
-func (p *Plan) offerNestedRuns(e program.Endpoints, nodes []string) error {
+func (p *Plan) offerNestedRuns(e program.Endpoints, nodes []string, project devproject.Project) error {
 	p.Broker = e.Broker
-	text, err := json.Marshal(Outer{Nodes: nodes, Workload: "unix://" + p.socket(workloadSocket), Broker: p.socket(brokerSocket), Proxy: p.Proxy, Mode: e.Mode})
+	text, err := json.Marshal(Outer{
+		Nodes: nodes, Workload: "unix://" + p.socket(workloadSocket), Broker: p.socket(brokerSocket), Proxy: p.Proxy, Mode: e.Mode,
+		Project: devproject.Project{Dir: project.Dir, Agent: project.Agent, Format: project.Format, Rewritten: project.Rewritten, Loads: project.Loads},
+	})
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,5 @@
-package importer
+// Package receipts recognizes the values of the dev cluster's hidden keys without reading them.
+package receipts
 
 import (
 	"bytes"
@@ -15,7 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
-// receipt lets hexrd recognize a version of a hidden key that it stored, although nobody can read that key back. It is a hash
+// receipt lets hexrd recognize a version of a hidden key that it stored, without an audited read. It is a hash
 // followed by its salt, in the dev cluster's directory, whose reader has the cluster's CA and unseal keys anyway.
 type receipt []byte
 
@@ -42,7 +43,7 @@ func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	return readCheckedReceipt(devDir, v)
 }
 
-// readCheckedReceipt finds only those of a Recorder that is Checked.
+// readCheckedReceipt finds only those that Keep wrote as checked.
 func readCheckedReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	file, legacy := receiptFiles(devDir, v)
 	if r, err := os.ReadFile(file); err == nil {
@@ -65,8 +66,8 @@ func (r receipt) write(devDir string, v quarantine.Version, checked bool) error 
 	return os.WriteFile(file, r, 0o600)
 }
 
-// HasReceipt reports whether a receipt shows that a version of a hidden key has this value.
-func HasReceipt(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
+// Has reports whether a receipt shows that a version of a hidden key has this value.
+func Has(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
 	return readReceipt(devDir, v).matches(value)
 }
 
@@ -77,6 +78,27 @@ func (r receipt) matches(value []byte) bool {
 // isConclusive reports whether a mismatch rules a value out. A hash of 0.3.0, whose salt ends in a space, may be an earlier version's.
 func (r receipt) isConclusive() bool { return len(r) > sha256.Size && r[len(r)-1] != ' ' }
 
-func (r Recorder) keepReceipt(v quarantine.Version, value []byte) error {
-	return newReceipt([]byte(rand.Text()), value).write(r.DevDir, v, r.Checked)
+// HasChecked is Has for a key whose binding fits the program's servers, so that an import of the same key may skip it.
+func HasChecked(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
+	return readCheckedReceipt(devDir, v).matches(value)
+}
+
+// HasEarlier reports whether an earlier version of a hidden key had this value.
+func HasEarlier(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
+	for version := v.GetVersion(); version > 1; version-- {
+		if Has(devDir, &hexrv1.SecretInfo{Scope: v.GetScope(), Path: v.GetPath(), Version: version - 1}, value) {
+			return true
+		}
+	}
+	return false
+}
+
+// Keep writes the receipt for a version. checked is as for HasChecked.
+func Keep(devDir string, v quarantine.Version, value []byte, checked bool) error {
+	return newReceipt([]byte(rand.Text()), value).write(devDir, v, checked)
+}
+
+// Copy gives a version the receipt of the one that a rollback has copied.
+func Copy(devDir string, from *hexrv1.SecretInfo, to quarantine.Version) error {
+	return readReceipt(devDir, from).write(devDir, to, false)
 }

@@ -1,4 +1,4 @@
-package importer
+package receipts
 
 import (
 	"crypto/sha256"
@@ -23,11 +23,11 @@ func TestReleasedReceiptSurvivesARollback(t *testing.T) {
 	version := func(n uint64) *hexrv1.SecretInfo {
 		return &hexrv1.SecretInfo{Scope: "scope", Path: "K", Version: n, CreatedAt: &timestamppb.Timestamp{Nanos: 7}}
 	}
-	if err := readReceipt(dir, version(1)).write(dir, version(3), false); err != nil {
+	if err := Copy(dir, version(1), version(3)); err != nil {
 		t.Fatal(err)
 	}
 	for n, want := range map[uint64]bool{1: true, 2: false, 3: true} {
-		if HasReceipt(dir, version(n), []byte("key")) != want || HasReceipt(dir, version(n), []byte("other")) {
+		if Has(dir, version(n), []byte("key")) != want || Has(dir, version(n), []byte("other")) {
 			t.Errorf("version %d: the receipt should match its key (%t), and no other", n, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package importer
+package receipts
 
 import (
 	"net/url"
@@ -32,6 +32,42 @@ func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []strin
 			values = append(values, password, path.Base(u.Path))
 		}
 	}
+	return keysAmong(append(values, wordsIn(string(text))...), devDir, hidden)
+}
+
+// word matches what may be a key inside other text, such as a header or a comment.
+var word = lazyregexp.New(`[\w.:+/-]{8,}=*`)
+
+func wordsIn(text string) []string { return word().FindAllString(text, -1) }
+
+// Finder recognizes hidden keys inside other text.
+type Finder map[string]receipt
+
+// NewFinder reads the receipts of those secrets that are hidden keys.
+func NewFinder(devDir string, secrets map[string]*hexrv1.SecretInfo) Finder {
+	f := Finder{}
+	for path, s := range secrets {
+		if s.GetBinding() != nil && devDir != "" {
+			f[path] = readReceipt(devDir, s)
+		}
+	}
+	return f
+}
+
+// Find returns the keys that are all of a text or one of its words, by path.
+func (f Finder) Find(text string) map[string]string {
+	found := map[string]string{}
+	for _, candidate := range append(wordsIn(text), text) {
+		for path, r := range f {
+			if r.matches([]byte(candidate)) {
+				found[path] = candidate
+			}
+		}
+	}
+	return found
+}
+
+func keysAmong(values []string, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
 	for _, key := range hidden {
 		receipt := readReceipt(devDir, key)
 		isKey := func(value string) bool { return receipt.matches([]byte(value)) }
@@ -55,7 +91,7 @@ func keysAssignedIn(file string, hidden []*hexrv1.SecretInfo) (paths []string) {
 		name, value := match[1], match[2]
 		for _, key := range hidden {
 			b := key.GetBinding()
-			named := name == key.GetPath() || slices.Contains(serviceOf(key.GetPath(), b).Keys, name)
+			named := name == key.GetPath() || slices.Contains(targets.ServiceOf(key.GetPath(), b).Keys, name)
 			if named && mayBeKey(value, b) && !slices.Contains(paths, key.GetPath()) {
 				paths = append(paths, key.GetPath())
 			}
@@ -68,5 +104,5 @@ func mayBeKey(value string, b *hexrv1.Binding) bool {
 	if u, err := url.Parse(value); err == nil && u.Host != "" && targets.Database(b) != nil {
 		value, _ = u.User.Password()
 	}
-	return !isNoKey(value) && !strings.HasPrefix(value, "${")
+	return !dotenv.IsNoKey(value) && !strings.HasPrefix(value, "${")
 }
