@@ -74,7 +74,9 @@ func (v *vaultService) openUse(agent *call, r *fsmpb.Result) (*hexrv1.UseRespons
 	}
 	agent.permit.ChargeBytes(len(secret.GetValue()))
 	bound := bindingInfo(r.GetSecret().GetBinding())
-	resp := &hexrv1.UseResponse{Version: secret.GetVersion(), Scope: secret.GetScope(), Target: bound.GetTargets()[0], Exchange: bound.GetExchange()}
+	resp := &hexrv1.UseResponse{
+		Version: secret.GetVersion(), Scope: secret.GetScope(), Target: bound.GetTargets()[0], Exchange: bound.GetExchange(), Lead: bound.GetLead(),
+	}
 	if resp.Exchange != nil { // a broker that knows no exchanges would send value to the target
 		if resp.ExchangeSecret, err = v.withClientSecret(agent, secret.GetValue(), r.GetSecret().GetClientSecret()); err != nil {
 			return nil, err

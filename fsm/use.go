@@ -46,7 +46,9 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	}
 	res := x.release(r, v)
 	if secret := res.GetSecret(); secret != nil {
-		secret.Binding = &fsmpb.Binding{Service: allowed.GetService(), Targets: []*fsmpb.Target{target}, Exchange: allowed.GetExchange()}
+		secret.Binding = &fsmpb.Binding{
+			Service: allowed.GetService(), Targets: []*fsmpb.Target{target}, Exchange: allowed.GetExchange(), Lead: allowed.GetLead(),
+		}
 		secret.ClientSecret = x.releaseClientSecret(r)
 	}
 	return x.withReceipt(res, r, v)

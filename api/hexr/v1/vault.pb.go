@@ -3761,6 +3761,7 @@ type UseResponse struct {
 	ExchangeSecret []byte    `protobuf:"bytes,6,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
 	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret; below feature level 2, empty for a cloud role
 	Receipt        []byte    `protobuf:"bytes,8,opt,name=receipt,proto3" json:"receipt,omitempty"` // names this use in CheckUse; empty below feature level 2
+	Lead           string    `protobuf:"bytes,9,opt,name=lead,proto3" json:"lead,omitempty"`       // of the secret's binding; nodes up to 0.10.0 leave it empty
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3849,6 +3850,13 @@ func (x *UseResponse) GetReceipt() []byte {
 		return x.Receipt
 	}
 	return nil
+}
+
+func (x *UseResponse) GetLead() string {
+	if x != nil {
+		return x.Lead
+	}
+	return ""
 }
 
 type CheckUseRequest struct {
@@ -5543,7 +5551,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\burl_path\x18\x06 \x01(\tB\b\xbaH\x05r\x03(\x80@R\aurlPath\x12#\n" +
 	"\bdatabase\x18\a \x01(\tB\a\xbaH\x04r\x02(?R\bdatabase\x12\x1e\n" +
 	"\x05scope\x18\b \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12!\n" +
-	"\fbroker_level\x18\t \x01(\rR\vbrokerLevel\"\x96\x02\n" +
+	"\fbroker_level\x18\t \x01(\rR\vbrokerLevel\"\xaa\x02\n" +
 	"\vUseResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12'\n" +
@@ -5552,7 +5560,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bexchange\x18\x05 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\x12'\n" +
 	"\x0fexchange_secret\x18\x06 \x01(\fR\x0eexchangeSecret\x12\x14\n" +
 	"\x05scope\x18\a \x01(\tR\x05scope\x12\x18\n" +
-	"\areceipt\x18\b \x01(\fR\areceipt\"Z\n" +
+	"\areceipt\x18\b \x01(\fR\areceipt\x12\x12\n" +
+	"\x04lead\x18\t \x01(\tR\x04lead\"Z\n" +
 	"\x0fCheckUseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80@R\n" +
