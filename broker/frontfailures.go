@@ -27,7 +27,7 @@ const (
 	// maxRefusal is how many bytes of a broker's refusal the front reads.
 	maxRefusal = 32 << 10
 
-	makeReadable = "make the key readable with `hexrd put PATH --broker none`"
+	makeReadable = "make the key readable with `hexrd put PATH --broker none` (that needs the key: see docs/leaving.md)"
 )
 
 // failures calls FrontConfig.Failed once for each distinct failure, and for an outage again after repeatAfter.

@@ -127,7 +127,7 @@ func TestAbortedRequestIsNoFailure(t *testing.T) {
 	NewFront(FrontConfig{
 		Dial:   func(context.Context) (net.Conn, error) { abort(); return nil, net.ErrClosed },
 		Failed: func(line string) { t.Error(line) },
-	}).forward(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), "/api.openai.com/v1")
+	}).forward(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), "/api.openai.com/v1", viaProxy)
 }
 
 func TestFailuresAreBoundedForEachReason(t *testing.T) {

@@ -51,7 +51,8 @@ func moveKeyToHeader(r *http.Request, host string) error {
 	return err
 }
 
-// cutPlaceholder returns the placeholder in a field of a JSON object, if there is one, and the object without that field.
+// cutPlaceholder returns the placeholder in a field of a JSON object with its random lead, if there is one, and the object without
+// that field.
 func cutPlaceholder(object []byte, field string) (placeholder string, rest []byte) {
 	var fields map[string]json.RawMessage
 	var value string
@@ -60,7 +61,10 @@ func cutPlaceholder(object []byte, field string) (placeholder string, rest []byt
 	}
 	delete(fields, field)
 	rest, _ = json.Marshal(fields) // they are valid JSON
-	return placeholders.FindString(value), rest
+	if at := placeholders.FindStringIndex(value); at != nil {
+		placeholder = randomEnd(value[:at[0]]) + value[at[0]:at[1]]
+	}
+	return placeholder, rest
 }
 
 // smallBody returns a request's body, which stays readable. It returns nil for another media type, or a size that is unknown or

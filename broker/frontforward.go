@@ -38,9 +38,12 @@ func hostIn(path string) string {
 }
 
 // forward sends a request to the broker with the path /HOST/PATH, and with its query unchanged.
-func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
+func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string, via entrance) {
 	host := hostIn(path)
 	to, err := brokerURL(path, r.URL.RawQuery)
+	if err == nil {
+		err = urlRules(f.cfg.URLRules).check(r, host, via)
+	}
 	if err != nil {
 		f.failures.refuse(r.Context(), w, host, err)
 		return

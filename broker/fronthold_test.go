@@ -47,7 +47,7 @@ func TestFrontHoldsARequestForFifteenSeconds(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.patience)
 			defer cancel()
 			w := httptest.NewRecorder()
-			f.forward(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil), "/api.openai.com/v1/models")
+			f.forward(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil), "/api.openai.com/v1/models", viaProxy)
 			if w.Code != c.status || time.Since(begin) != c.takes {
 				t.Errorf("%s: status %d after %s", name, w.Code, time.Since(begin))
 			}

@@ -19,9 +19,11 @@ const pathSecretHeader = "Hexr-Path-Secret" //nolint:gosec // a header's name
 
 var (
 	errNotInPath = &client.Error{Code: codes.PermissionDenied, Reason: "UNBOUND",
-		Message: "the placeholder is in the URL's path, but the secret's binding puts the key elsewhere. To change that, store the key again with `hexrd put --broker custom --path`"}
+		Message: "the placeholder is in the URL's path, but the secret's binding puts the key elsewhere. To change that, store the key again with `hexrd put --broker custom --path` " +
+			"(that needs the key: see docs/leaving.md)"}
 	errOtherURL = &client.Error{Code: codes.PermissionDenied, Reason: "UNBOUND",
-		Message: "the secret's value is a URL that its binding does not match: store it again with `hexrd put --broker custom --path '{}'`, and all but its last segment in --to"}
+		Message: "the secret's value is a URL that its binding does not match: store it again with `hexrd put --broker custom --path '{}'`, and all but its last segment in --to " +
+			"(that needs the key: see docs/leaving.md)"}
 )
 
 // announcePathSecret sets pathSecretHeader in a request that leaves the front.

@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 
@@ -23,7 +22,7 @@ var (
 // other setup, and before Certificate.
 //
 // bridge, unless it is empty, is the host name under which containers reach the front. Strangers can reach such a front too. Every
-// tunnel then needs the password, none leads to loopback, and a base URL works only with the leads of RequireLeads.
+// tunnel then needs the password, none leads to loopback, and a base URL works only with the leads in FrontConfig.URLRules.
 func (t *Tunnels) Persist(key *ecdsa.PrivateKey, bridge string) (err error) {
 	names := t.ca.cert.PermittedDNSDomains
 	if bridge != "" {
@@ -48,15 +47,8 @@ func (t *Tunnels) checkBridgeLead(r *http.Request) error {
 	if !t.onBridge() {
 		return nil
 	}
-	texts := []string{r.URL.Path, decodeField(r.URL.RawQuery)}
-	for _, values := range r.Header {
-		for _, value := range values {
-			texts = append(texts, decodeBasic(value))
-		}
-	}
 	for _, path := range secretsOf(r) {
-		lead := t.leads.bindings[path].GetLead()
-		if lead == "" || !slices.ContainsFunc(texts, func(text string) bool { return hasLead(text, lead) }) {
+		if lead := t.rules[path].Lead; lead == "" || !anyHasLead(textsOf(r), lead) {
 			return errBridgeLead
 		}
 	}

@@ -22,8 +22,8 @@ func (t *Tunnels) noteUnaudited(r *http.Request, to string) {
 
 // hasCredential looks in the usual places, and in those where the broker would write the program's keys for the host.
 func (t *Tunnels) hasCredential(r *http.Request, host string) bool {
-	for _, binding := range t.leads.bindings {
-		for _, target := range binding.GetTargets() {
+	for _, rule := range t.rules {
+		for _, target := range rule.Targets {
 			if target.GetHost() == host && fillsPlace(r, target) {
 				return true
 			}

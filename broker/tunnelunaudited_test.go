@@ -12,7 +12,7 @@ func TestAProgramsOwnCredentialPassesAndIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	const host, own = "api.openai.com", "the-programs-copy"
 	s := newStage(t)
-	bindings := map[string]*hexrv1.Binding{"A_KEY": {Targets: []*hexrv1.Target{
+	rules := map[string]URLRule{"A_KEY": {Targets: []*hexrv1.Target{
 		{Host: host, Place: hexrv1.Place_HEADER, Name: "x-acme"},
 		{Host: host, Place: hexrv1.Place_QUERY, Name: "appid"},
 		{Host: host, Place: hexrv1.Place_PATH, Prefix: "/file", Before: "bot"},
@@ -32,9 +32,8 @@ func TestAProgramsOwnCredentialPassesAndIsReportedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tunnels.RequireLeads(bindings, nil)
 		lines := make(reportedLines, 100)
-		through := proxyClient(t, tunnels, s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, Failed: lines.add}), "KEY")
+		through := proxyClient(t, tunnels, s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, URLRules: rules, Failed: lines.add}), "KEY")
 		if got := sendBy(t, through, request(t, "GET", "https://"+host+"/v1", "")); got.status != http.StatusOK || len(lines) > 0 {
 			t.Fatalf("a placeholder got %d, and caused %d lines", got.status, len(lines))
 		}

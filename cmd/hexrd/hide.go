@@ -21,9 +21,9 @@ func newHideCommand() *cobra.Command {
 keys that it can still read. When it exits, or after Ctrl-C, hexrd asks for each key and host
 whether to hide the key and bind it there. Without a terminal or --yes, it only reports.
 
-The run is real, and hosts get the real keys: use input that you trust. Keep a copy of your
-keys, since nothing reveals a hidden one. Watching cannot see whether the program also signs or
-verifies with a key. To undo, store the key again with "hexrd put NAME --broker none".
+The run is real, and hosts get the real keys: use input that you trust. Watching cannot see
+whether the program also signs or verifies with a key. To undo, store the key again with
+"hexrd put NAME --broker none". That needs the key, as does adding a host: see docs/leaving.md.
 
 This works only with the dev cluster. The report goes to standard error. The exit status is
 CMD's, unless an approved key could not be hidden.`,

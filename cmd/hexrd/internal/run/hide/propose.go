@@ -121,7 +121,7 @@ func (p *proposal) addUnbound(service string, u use) {
 
 // noteMisplaced notes a placeholder in a place where the broker does not write the key.
 func (p *proposal) noteMisplaced(service string, u use) {
-	const remedy = "If that fails, run `hexrd put %s --broker none`, and then this command again"
+	const remedy = "If that fails, run `hexrd put %s --broker none` (that needs the key: see docs/leaving.md), and then this command again"
 	if u.accepted && p.GetBinding().GetService() != "" { // a known service takes the key where its preset says
 		return
 	}

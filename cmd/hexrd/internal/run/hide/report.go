@@ -51,7 +51,7 @@ func (s *Session) introduce(offered []*proposal) {
 	if slices.ContainsFunc(offered, func(p *proposal) bool { return !p.hidden() }) {
 		s.say("hexrd: plain HTTP and local use are not watched. Do not hide a key that the program also sends to an http:// URL, " +
 			"or signs or verifies with, as for webhooks.")
-		s.say("hexrd: keep a copy of each key, since nothing reveals a hidden one. To undo, store it again with `hexrd put NAME --broker none`")
+		s.say("hexrd: to undo, store the key again with `hexrd put NAME --broker none` (that needs the key: see docs/leaving.md)")
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -41,6 +42,8 @@ var inBoth = []scenario{
 	{"other connections", "PROBE other_port other_host certificate", nil, "service service service"},
 	{"other protocols", "PROBE only_http2 not_http", nil, "front service"},
 	{"all hosts", "PROBE plain other_port", func(s *stage) { s.proxy.Services = []string{"*:" + s.port} }, "front service"},
+	{"a placeholder for another host", "PROBE stray stray_asynchronous", nil, "service service; front: A gateway.test; front: keys/b gateway.test:8443"},
+	{"a placeholder after the run", "PROBE stray stray_asynchronous", func(s *stage) { s.stopFront() }, "service service"},
 	{"turned off", "PROBE plain", func(s *stage) { s.env[Env] = Off }, "service"},
 	{"the run has exited", "PROBE plain asynchronous untrusted", func(s *stage) { s.stopFront() }, oneWarning + "service service unverified"},
 	{"another run has the port", "PROBE plain", func(s *stage) { s.proxy.Password = "old" }, oneWarning + "service"},
@@ -117,6 +120,7 @@ type stage struct {
 	env       map[string]string
 	proxy     Proxy
 	stopFront func()
+	reports   chan string // the front's lines about placeholders
 }
 
 func newStage(t *testing.T, probe string) *stage {
@@ -131,6 +135,8 @@ func newStage(t *testing.T, probe string) *stage {
 	s.proxy = Proxy{Address: l.Addr().String(), Password: "open", Services: []string{"example.com:" + s.port}}
 	noBroker := func(context.Context) (net.Conn, error) { return nil, net.ErrClosed }
 	front := broker.FrontConfig{Key: s.proxy.Password, Tunnels: s.newTunnels(), Dial: noBroker}
+	s.reports, front.URLRules = make(chan string, 100), map[string]broker.URLRule{"A": {}, "keys/b": {}, "BODY": {}}
+	front.Stray = func(path, service string) string { s.reports <- path + " " + service; return "" }
 	s.proxy.CA = front.Tunnels.Certificate()
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
@@ -186,5 +192,10 @@ func (s *stage) run(interpreter, args string) string {
 	if err != nil {
 		s.t.Error(err)
 	}
-	return strings.Join(strings.Fields(string(out)), " ")
+	var reports []string
+	for len(s.reports) > 0 { // the hooks wait for the front's reply
+		reports = append(reports, "; front: "+<-s.reports)
+	}
+	slices.Sort(reports)
+	return strings.Join(strings.Fields(string(out)), " ") + strings.Join(reports, "")
 }

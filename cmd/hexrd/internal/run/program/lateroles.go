@@ -38,7 +38,7 @@ type lateRoles struct {
 }
 
 func newLateRoles(f front, server *broker.Front) *lateRoles {
-	f.bases, f.leads = maps.Clone(f.bases), maps.Clone(f.leads) // variablesOf adds to them, while the server reads the originals
+	f.bases, f.URLRules = maps.Clone(f.bases), maps.Clone(f.URLRules) // variablesOf adds to them, while the server reads the originals
 	return &lateRoles{front: f, server: server, served: f.roles}
 }
 

@@ -5,19 +5,24 @@ import (
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// requireLeads notes the keys whose placeholders are among a role's variables. The program can't know the lead of any other key.
-func (f *front) requireLeads(keys []*hexrv1.SecretInfo, vars map[string]string) {
+// addURLRules tells the front when it may accept the placeholders of a role's keys in URLs. The program knows a key's lead only if
+// that key's placeholder is among the role's variables.
+func (f *front) addURLRules(keys []*hexrv1.SecretInfo, vars map[string]string) {
 	given := slices.Collect(maps.Values(vars))
 	for _, key := range keys {
-		path := key.GetPath()
-		guessable := targets.Guessable(key.GetBinding()) || slices.Contains(f.opts.Guessable, path)
-		if !guessable && slices.Contains(given, placeholderOf(path, key.GetBinding())) {
-			f.leads[path] = key.GetBinding()
+		path, b := key.GetPath(), key.GetBinding()
+		rule := broker.URLRule{Targets: b.GetTargets(), Guessable: slices.Contains(f.opts.Guessable, path)}
+		if !targets.Guessable(b) && slices.Contains(given, placeholderOf(path, b)) {
+			rule.Lead = b.GetLead()
+		}
+		if rule.Lead != "" || f.URLRules[path].Lead == "" { // another role's key at this path may have one
+			f.URLRules[path] = rule
 		}
 	}
 }

@@ -54,7 +54,6 @@ func (f *front) openTunnels() (err error) {
 	if f.Tunnels, err = f.newTunnels(f.intercepted()); err != nil {
 		return err
 	}
-	f.Tunnels.RequireLeads(f.leads, nil)
 	f.Tunnels.ServicesOf = f.roles.servicesByPath()
 	f.Tunnels.SameUser, f.Tunnels.Reaches = f.opts.Proxy.Proxies(), f.opts.Reaches
 	f.Tunnels.CAs = func() *x509.CertPool {

@@ -49,6 +49,8 @@ const ways = {
   plain,
   positional: () => raw(connect(port, '127.0.0.1', { servername: 'example.com', ca: [pem] })),
   asynchronous: () => request({ agent: new https.Agent({ keepAlive: true }) }), // its idle connection must let Node exit
+  stray: () => request({ port: otherPort, path: '/?k=hexr%7EA', headers: { Host: 'gateway.test', 'X-Key': 'hexr~A' } }),
+  stray_asynchronous: () => request({ port: otherPort, auth: 'u:hexr~keys~b', headers: { Host: 'gateway.test:8443' } }),
   other_port: () => plain({ port: otherPort }),
   other_host: () => plain({ servername: 'other.example.com' }),
   certificate: () => plain({ cert: pem, key: pem }),

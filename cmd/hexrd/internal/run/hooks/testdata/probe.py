@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import os
 import socket
 import ssl
@@ -19,10 +20,12 @@ def pinned() -> ssl.SSLContext:
     return context
 
 
-def plain(context: ssl.SSLContext | None = None, address: tuple[str, int] = BOUND, host: str = HOST) -> bytes:
+def plain(
+    context: ssl.SSLContext | None = None, address: tuple[str, int] = BOUND, host: str = HOST, request: bytes = REQUEST
+) -> bytes:
     with socket.create_connection(address, 60) as tcp, (context or pinned()).wrap_socket(tcp, server_hostname=host) as tls:
         assert tls.gettimeout() == 60
-        tls.sendall(REQUEST)
+        tls.sendall(request)
         return tls.recv(12)
 
 
@@ -34,15 +37,25 @@ def wrapped_first() -> bytes:
         return tls.recv(12)
 
 
-def asynchronous() -> bytes:
+def asynchronous(address: tuple[str, int] = BOUND, request: bytes = REQUEST) -> bytes:
     async def call() -> bytes:
-        reader, writer = await asyncio.open_connection(*BOUND, ssl=pinned(), server_hostname=HOST)
-        writer.write(REQUEST)
+        reader, writer = await asyncio.open_connection(*address, ssl=pinned(), server_hostname=HOST)
+        writer.write(request)
         reply = await reader.readline()
         writer.close()
         return reply
 
     return asyncio.run(call())
+
+
+def stray() -> bytes:
+    head = b"POST /?k=hexr%7EA HTTP/1.1\r\nHost: gateway.test\r\nX-Key: hexr~A\r\nContent-Length: 9\r\n\r\n"
+    return plain(address=OTHER, request=head + b"hexr~BODY")
+
+
+def stray_asynchronous() -> bytes:
+    credentials = base64.b64encode(b"u:hexr~keys~b")
+    return asynchronous(OTHER, b"GET / HTTP/1.1\r\nHost: gateway.test:8443\r\nAuthorization: Basic %b\r\n\r\n" % credentials)
 
 
 def other_port() -> bytes:

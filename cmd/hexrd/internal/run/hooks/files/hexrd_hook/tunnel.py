@@ -18,6 +18,7 @@ _hosts = {service.rpartition(":")[0] for service in _services}
 FRONT = (_socket.gethostbyname(_front_host) if _front_host else "127.0.0.1", int(_port))
 TIMEOUT = 30.0  # seconds; under `hexrd hide`, the front tries the host before it replies
 MAX_REPLY = 4096
+_REPORT_TIMEOUT = 2.0  # seconds
 
 # The attributes that the hook sets on a context. The front can neither present a client's certificate nor speak anything but HTTP.
 HAS_CERTIFICATE, LACKS_HTTP, _TRUSTS_FRONT = "_hexrd_has_certificate", "_hexrd_lacks_http", "_hexrd_trusts_front"
@@ -42,6 +43,12 @@ def service_of(context: object, hostname: object, peer: object) -> str:
         return ""
     service = f"{host}:{peer[1]}"
     return service if service in _services or f"*:{peer[1]}" in _services else ""
+
+
+def reaches_front(service: str) -> bool:
+    """Whether the front sees the requests to a HOST:PORT."""
+    port = service.rpartition(":")[2]
+    return service in _services or f"*:{port}" in _services or service == f"{_front_host or FRONT[0]}:{_port}"
 
 
 def trust_front(context: SSLContext, hostname: object) -> None:
@@ -89,6 +96,19 @@ def connect(service: str) -> _socket.socket | None:
         report_failure(service)
         return None
     return sock
+
+
+def report_stray(service: str, placeholder: str) -> None:
+    """Tells the front that a HOST:PORT gets a placeholder. It waits for the reply, so the advice precedes the program's error."""
+    head = f"GET / HTTP/1.1\r\nHost: {service}\r\nHexr-Stray: {placeholder}\r\nProxy-Authorization: Basic {_credentials}"
+    sock = _socket.socket()
+    try:
+        sock.settimeout(_REPORT_TIMEOUT)
+        sock.connect(FRONT)
+        sock.sendall(f"{head}\r\n\r\n".encode())
+        sock.recv(MAX_REPLY)
+    finally:
+        sock.close()
 
 
 def peer_of(sock: _socket.socket) -> object:

@@ -22,15 +22,16 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 		"BASIC": {Lead: random, Targets: []*hexrv1.Target{basic("u", host)}},
 		"OLD":   {Targets: []*hexrv1.Target{bearer(host, "")}},
 	}
+	rules := map[string]URLRule{}
 	for path, b := range bindings {
 		s.put(t, path, otherKey, b)
+		rules[path] = URLRule{Targets: b.GetTargets(), Lead: b.GetLead()}
 	}
 	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{host + ":443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	tunnels.RequireLeads(bindings, func(string) {})
-	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
+	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, URLRules: rules})
 	fetcher := proxyClient(t, tunnels, address, "KEY")
 	direct := &http.Transport{DisableKeepAlives: true}
 	fetcher.Transport.(*http.Transport).RegisterProtocol("http", direct)
@@ -43,7 +44,7 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 	for _, to := range []string{
 		host + "/bothexr~BOT/getMe", host + "/bot42:hexr%7EBOT/getMe", host + "/bot42:f" + random[1:] + "hexr~BOT/getMe",
 		host + "/bothexr~BOT/getMe?x=hexr~BOT", host + "/hooks/hexr~HOOK", host + "/?x=xoxb-hexr~CHAT", host + "/?%68exr~CHAT",
-		host + "/?x=hexr~BASIC", "u:hexr~CHAT@" + host, "hexr~BOT@" + host + "/bothexr~BOT/getMe",
+		host + "/?x=hexr~OLD", host + "/?x=hexr~BASIC", "u:hexr~CHAT@" + host, "hexr~BOT@" + host + "/bothexr~BOT/getMe",
 	} {
 		got := follow("/", to)
 		if s.refused(t, to, got, "NO_LEAD"); strings.Contains(got.body, random) {
@@ -60,7 +61,7 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 	for _, to := range []string{
 		host + "/bot42:" + random + "hexr~BOT/send?text=hexr~BOT", host + "/bot42%3A" + random + "hexr%7EBOT/getMe",
 		host + "/hooks/" + random + "hexr~HOOK", host + "/?x=xoxb-" + random + "hexr%7ECHAT", "u:xoxb-" + random + "hexr~CHAT@" + host,
-		host + "/?x=hexr~OLD", "u:hexr~BASIC@" + host,
+		"u:hexr~BASIC@" + host,
 	} {
 		s.served(t, to, follow("/", to))
 	}
@@ -68,6 +69,36 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 	inHeader.Header.Set("Authorization", "Bearer hexr~CHAT")
 	s.served(t, "in a header", sendBy(t, fetcher, inHeader))
 	s.served(t, "at a base URL", send(t, bare(t, address+"/KEY/"+host+"/bothexr~BOT/getMe")))
+}
+
+func TestURLRulesWithoutALead(t *testing.T) {
+	const gemini, other = "generativelanguage.googleapis.com", "api.other.com"
+	rules := urlRules{
+		"HEADER": {Targets: []*hexrv1.Target{bearer(other, "")}},
+		"QUERY":  {Targets: []*hexrv1.Target{{Host: other, Place: hexrv1.Place_QUERY, Name: "k"}, bearer("b.test", "")}},
+		"BOT":    {Targets: []*hexrv1.Target{inSegment("", "bot")}},
+		"GEMINI": {Targets: []*hexrv1.Target{inHeader("x-goog-api-key", gemini, "")}},
+		"STRIPE": {Targets: []*hexrv1.Target{bearer("api.stripe.com", "")}},
+		"ANY":    {Guessable: true},
+	}
+	for url, accepted := range map[string]bool{
+		other + "/?x=hexr~HEADER": false, other + "/hexr~HEADER": false, "u:hexr~HEADER@" + other: false, other + "/?x=hexr~HEADER~~": false,
+		other + "/?x=hexr~HEADER~~tag": true, other + "/?x=hexr~ANY": true, other + "/?x=hexr~UNKNOWN": false,
+		other + "/?k=hexr%7EQUERY": true, other + "/?x=hexr~QUERY": false, "b.test/?k=hexr~QUERY": false,
+		other + "/bothexr~BOT/getMe": true, other + "/?x=hexr~BOT": false,
+		gemini + "/?key=hexr~GEMINI": true, gemini + "/?x=hexr~GEMINI": false, gemini + "/?key=hexr~HEADER": false,
+		"hexr~STRIPE:@api.stripe.com": true, "api.stripe.com/?x=hexr~STRIPE": false,
+	} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+url, nil)
+		if password, _ := r.URL.User.Password(); r.URL.User != nil {
+			r.SetBasicAuth(r.URL.User.Username(), password)
+		}
+		for _, via := range []entrance{viaProxy, viaBaseURL} {
+			if err := rules.check(r, r.URL.Host+":443", via); (err == nil) != accepted {
+				t.Errorf("%s via %d: %v", url, via, err)
+			}
+		}
+	}
 }
 
 // served wants that one request reached a service.
