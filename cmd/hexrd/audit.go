@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
@@ -38,9 +39,18 @@ const auditPageRows = 1000
 
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
-func auditRow(t *table, r *hexrv1.AuditRow) {
+// auditRow prints a row. JSON has the recorded detail, which the row's hash covers.
+func auditRow(t *table, r *hexrv1.AuditRow, dev bool) {
 	t.row(r, r.GetIndex(), when(r.GetTime()), r.GetNode(), callerText(r.GetCaller(), r.GetTakenFor()), r.GetOperation(), r.GetPath(),
-		shortScope(r.GetScope()), r.GetOutcome(), r.GetVersion(), r.GetDetail())
+		shortScope(r.GetScope()), r.GetOutcome(), r.GetVersion(), described(r, dev).GetDetail())
+}
+
+// described is auditreview.Describe for a dev cluster. It leaves the rows of other clusters and of archives unchanged.
+func described(r *hexrv1.AuditRow, dev bool) *hexrv1.AuditRow {
+	if !dev {
+		return r
+	}
+	return auditreview.Describe(r)
 }
 
 // callerText shows a caller with the identity that a rule gave it, if any.
@@ -64,7 +74,9 @@ func newAuditQueryCommand() *cobra.Command {
 			if err := errors.Join(err, checkQuery(req)); err != nil {
 				return exit.WrongUsage(err)
 			}
-			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
+			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {
+				return showRows(outputOf(cmd), rows, limit, calledDevDir(cmd) != "")
+			})
 		},
 	}
 	archived.add(cmd)
@@ -80,7 +92,7 @@ func newAuditQueryCommand() *cobra.Command {
 }
 
 // showRows prints a page at a time, since a table holds its rows to align them. It also prints the rows before an error.
-func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int) error {
+func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int, dev bool) error {
 	t := o.table(auditHead)
 	n := 0
 	for r, err := range rows {
@@ -90,7 +102,7 @@ func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int) erro
 			}
 			return err
 		}
-		auditRow(t, r)
+		auditRow(t, r, dev)
 		if n++; n%auditPageRows == 0 {
 			t.err = t.end()
 		}
@@ -149,7 +161,7 @@ func newAuditTailCommand() *cobra.Command {
 				if err == nil {
 					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error {
 						if showsRow(cmd, r) {
-							auditRow(t, r)
+							auditRow(t, r, calledDevDir(cmd) != "")
 						}
 						return t.end()
 					})

@@ -146,7 +146,7 @@ func TestQueryPrintsPagesAndKeepsThemAfterAnError(t *testing.T) {
 				yield(&hexrv1.AuditRow{Index: uint64(i)}, nil)
 			}
 			yield(nil, io.ErrUnexpectedEOF)
-		}, 0)
+		}, 0, false)
 		if !errors.Is(err, io.ErrUnexpectedEOF) || lines() != wantLines {
 			t.Errorf("%d rows gave %d lines and the error %v", rows, lines(), err)
 		}

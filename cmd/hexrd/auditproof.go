@@ -117,7 +117,7 @@ the witnesses' signatures, which shows that no node forged it later.`,
 				}
 			}
 			t := o.table(auditHead)
-			auditRow(t, shown)
+			auditRow(t, shown, false)
 			return t.end()
 		},
 	}

@@ -164,9 +164,9 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 	}
 }
 
-// showsRow reports whether an audit command includes a row. In a project, those are the calls of its agent and the calls on its
+// showsRow reports whether an audit command includes a row. In a project, those are the calls of its agents and the calls on their
 // secrets, unless --caller selects others.
 func showsRow(cmd *cobra.Command, r *hexrv1.AuditRow) bool {
-	agent := projectOf(cmd)
-	return agent == "" || cmd.Flags().Changed("caller") || caller.Concerns(r, agent)
+	agents := called(cmd).ProjectAgents
+	return len(agents) == 0 || cmd.Flags().Changed("caller") || caller.Concerns(r, agents)
 }

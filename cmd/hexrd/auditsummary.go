@@ -44,7 +44,9 @@ neither new uses nor unused secrets.`,
 					if err != nil {
 						return err
 					}
-					s.Add(r)
+					if dev := calledDevDir(cmd) != ""; !dev || !keepsFiles(r) {
+						s.Add(described(r, dev))
+					}
 				}
 				if windowOnly {
 					return showWindow(outputOf(cmd), s.Used(), from.AsTime())
@@ -59,6 +61,12 @@ neither new uses nor unused secrets.`,
 	cmd.Flags().StringVar(&caller, "caller", "", subjectUsage)
 	cmd.Flags().BoolVar(&windowOnly, "window-only", false, "read no rows before --since; faster, but omits NEW and unused secrets")
 	return cmd
+}
+
+// keepsFiles reports whether a dev cluster's row only records that hexrd stored or read the text of a rewritten file.
+// Another caller's refused attempt does not count.
+func keepsFiles(r *hexrv1.AuditRow) bool {
+	return auditreview.InFilesTenant(r.GetCaller()) || auditreview.InFilesTenant(r.GetScope()) && !r.Refused()
 }
 
 // showSummary lists unused secrets only if all rows were read: a part of them doesn't show what others use, or used later.
@@ -108,7 +116,7 @@ func showWindow(o output, used []auditreview.UsedSecret, since time.Time) error 
 func showUsed(o output, used []auditreview.UsedSecret) error {
 	t := o.table("CALLER\tSECRET\tSCOPE\tUSES\tREADS\tDENIED\tNOT FOUND\tFIRST\tLAST\t")
 	for _, u := range used {
-		mark := ""
+		mark := u.OwnRead
 		switch {
 		case u.Canary:
 			mark = "CANARY"

@@ -37,7 +37,7 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 	if err != nil {
 		return err
 	}
-	cfg := ui.Config{Port: port, Project: who.Project, Provisioner: who.Provisioner, Recorder: recorderOf(cmd)}
+	cfg := ui.Config{Port: port, Project: who.Project, ProjectAgents: who.ProjectAgents, Provisioner: who.Provisioner, Recorder: recorderOf(cmd)}
 	if cfg.Client, err = chosenConfig(ctx, cmd); err != nil {
 		return err
 	}

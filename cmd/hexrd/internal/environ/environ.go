@@ -20,7 +20,7 @@ func IsOwn(name string) bool {
 	return slices.Contains([]string{
 		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME", "HEXR_CONTEXT",
 		"HEXR_CA_FILE", "HEXR_CERT_FILE", "HEXR_KEY_FILE", "HEXR_OIDC_TOKEN_FILE", "HEXR_OIDC_AUDIENCE", "HEXR_DEV_DIR",
-		"HEXR_ROLES", "HEXR_SANDBOX", "HEXR_SHELL_PROXY", "HEXR_VARIABLES",
+		"HEXR_PROJECT_AGENTS", "HEXR_ROLES", "HEXR_SANDBOX", "HEXR_SHELL_PROXY", "HEXR_VARIABLES",
 	}, name)
 }
 

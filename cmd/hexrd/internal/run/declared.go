@@ -3,6 +3,8 @@ package run
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -10,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 )
 
@@ -107,6 +110,19 @@ func (r *run) checkDeclared(ids string) error {
 			owner.Agent, hexrv1.Printable(owner.Dir), caution, hexrv1.Printable(ids), r.place.Projects.AgentToLink(owner))
 	}
 	return nil
+}
+
+// withProjectAgents lets the program declare any agent of its project, so that one source runs in each of the project's environments.
+// A process with several agents needs exact declarations to tell them apart.
+func (r *run) withProjectAgents(e program.Env) program.Env {
+	agent := caller.AgentOf(r.ids)
+	isOther := func(id string) bool { return caller.AgentOf(id) != agent }
+	if all := r.place.AgentsWith(agent); len(all) > 1 && len(r.Only) == 0 && !slices.ContainsFunc(strings.Split(r.ids, ","), isOther) {
+		vars := map[string]string{caller.ProjectAgentsEnv: strings.Join(all, ",")}
+		maps.Insert(vars, maps.All(e.Vars))
+		e.Vars = vars
+	}
+	return e
 }
 
 // adopt makes the working directory the project of a declared agent if neither has one, and returns that new project.

@@ -71,7 +71,7 @@ func (s *Server) filterOf(q url.Values) filter {
 		Live: q.Get("paused") == "", Own: q.Get("own") != "", All: q.Get("all") != "",
 	}
 	if s.current().class() != "agent" { // an agent sees only its own accesses anyway
-		f.Project = s.cfg.Project
+		f.Project, f.agents = s.cfg.Project, append([]string{s.cfg.Project}, s.cfg.ProjectAgents...)
 	}
 	return f
 }

@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 )
 
 const (
@@ -63,7 +64,6 @@ func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string, p
 	} else if s.cfg.Dev != nil {
 		if auditor, err := s.cfg.Dev.Client(ctx, devAuditor); err == nil {
 			scopes, partial = s.scopes.update(ctx, auditor)
-			scopes = slices.DeleteFunc(scopes, func(scope string) bool { return readers(scope) == probeAgent })
 			_ = auditor.Close()
 		}
 	}
@@ -76,8 +76,16 @@ func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string, p
 			scopes = append(scopes, r.GetScope())
 		}
 	}
+	if s.cfg.Dev != nil {
+		scopes = withoutOwnScopes(scopes)
+	}
 	slices.Sort(scopes)
 	return slices.Compact(scopes), partial
+}
+
+// withoutOwnScopes removes the scopes that hexrd itself uses in a dev cluster: the probe's, and those with rewritten files.
+func withoutOwnScopes(scopes []string) []string {
+	return slices.DeleteFunc(scopes, func(scope string) bool { return readers(scope) == probeAgent || auditreview.InFilesTenant(scope) })
 }
 
 // offered returns one ID for each agent or tenant among sorted scopes. An empty tenant selects all.

@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -22,7 +23,7 @@ const (
 // feed follows the audit and keeps the newest rows that the viewer may see. So the page can show and filter
 // them as often as it likes: the cluster records two accesses of the viewer, not one a second.
 type feed struct {
-	dev     bool // the cluster has a probe
+	dev     bool // it is a dev cluster
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -94,6 +95,9 @@ func (f *feed) add(r *hexrv1.AuditRow) error {
 	if f.dev && strings.HasSuffix(r.GetCaller(), "/agent/"+probeAgent+"/main") {
 		return nil // the probe's accesses would fill the feed within minutes
 	}
+	if f.dev {
+		r = auditreview.Describe(r)
+	}
 	if len(f.rows) >= 2*maxRows {
 		f.rows = slices.Clone(f.rows[maxRows:])
 	}
@@ -126,6 +130,8 @@ type filter struct {
 	Own         bool   // include the console's own calls
 	Project     string // TENANT/AGENT of the console's project, if it has one
 	All         bool   // include other projects
+
+	agents []string // of Project
 }
 
 func (f filter) matches(r *hexrv1.AuditRow) bool {
@@ -134,5 +140,5 @@ func (f filter) matches(r *hexrv1.AuditRow) bool {
 }
 
 func (f filter) inProject(r *hexrv1.AuditRow) bool {
-	return f.Project == "" || f.All || caller.Concerns(r, f.Project)
+	return f.Project == "" || f.All || caller.Concerns(r, f.agents)
 }

@@ -31,8 +31,11 @@ type Config struct {
 	Dev *dev.Control
 	// Project is the agent of Dev, as TENANT/AGENT, whose secrets the console opens on. Optional.
 	Project string
-	Port    uint16        // on loopback; 0: any
-	Idle    time.Duration // after which it ends; 0: 15 min
+	// ProjectAgents are the agents whose accesses count as the project's, besides Project.
+	ProjectAgents []string
+
+	Port uint16        // on loopback; 0: any
+	Idle time.Duration // after which it ends; 0: 15 min
 
 	Recorder importer.Recorder // of the changes to secrets
 }

@@ -8,6 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
@@ -40,6 +41,10 @@ func sightIn(r *hexrv1.AuditRow) *sight {
 		return &sight{Text: "seen", Class: "seen"}
 	case op == audit.OpIssueToken.String():
 		return &sight{Text: "token seen", Class: "seen"}
+	case auditreview.OwnRead(r) == auditreview.Restored:
+		return &sight{Text: auditreview.Restored, Class: "seen"}
+	case auditreview.OwnRead(r) == auditreview.ReadBack:
+		return &sight{Text: auditreview.ReadBack, Class: "muted"}
 	case op == audit.OpUse.String():
 		return &sight{Text: "used, not seen", Class: "unseen"}
 	}

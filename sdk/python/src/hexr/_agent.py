@@ -43,6 +43,7 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
     A call raises IdentityError unless the process has that identity. The innermost declaration wins, and undeclared
     code runs as its caller, so don't decorate a tool that delegates to another agent. A tool has its role whichever agent
     calls it. If a program declares only one role, `hexrd run` gives that role to the whole process.
+    In the dev cluster, a declaration of one of a project's agents also accepts the others, as under `hexrd run --as dev/shop-live`.
 
     In CrewAI, AutoGen, LangGraph and the OpenAI Agents SDK, ``as_writer(agent)`` also works: it changes an agent or a tool
     in place, and its copies keep the role. Any other object may lose its role, so decorating it logs a warning.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -10,6 +11,9 @@ from .errors import IdentityError
 
 _AGENT = re.compile(r"spiffe://([a-z0-9._-]+)/agent/([^/]+)/([^/]+)/([^/]+)")
 _NODE = re.compile(r"/hexr/node/[A-Za-z0-9._-]+")
+
+# A project of the dev cluster has one agent for each environment, such as dev/shop and dev/shop-live. `hexrd run` lists them.
+_PROJECT_AGENTS = [tuple(it.split("/")) for it in os.environ.get("HEXR_PROJECT_AGENTS", "").split(",") if it.count("/") == 1]
 
 MISMATCH = "this process is not the agent that it declares"
 
@@ -87,10 +91,11 @@ class Declared:
         if not self.names_agent():
             return True
         parts = _AGENT.fullmatch(taken_for)
-        return parts is not None and all(
-            want in ("", part)
-            for want, part in zip((self.tenant, self.agent, self.process), parts.groups()[1:], strict=True)
-        )
+        if parts is None or self.process not in ("", parts[4]):
+            return False
+        own = (parts[2], parts[3])
+        names = _PROJECT_AGENTS if own in _PROJECT_AGENTS else [own]
+        return any(self.tenant in ("", tenant) and self.agent in ("", agent) for tenant, agent in names)
 
     def choose(self, taken_for: Mapping[str, str]) -> str:
         """The one ID that is taken for what matches. IdentityError for none, and for several."""

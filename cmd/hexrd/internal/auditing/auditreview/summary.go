@@ -28,6 +28,7 @@ type use struct {
 	Caller   string `json:"caller"`
 	TakenFor string `json:"taken_for,omitempty"` // the identity that a rule gave the caller
 	secretName
+	OwnRead string `json:"own_read,omitempty"` // see OwnRead; such reads have their own line, and count as no use
 }
 
 type useCount struct {
@@ -79,14 +80,15 @@ var refusals = []string{audit.Denied.String(), audit.Blocked.String(), audit.Sha
 
 // used counts a use, or an attempt that was refused.
 func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, granted bool) {
-	if known := s.secrets[secret]; granted && known != nil {
+	own := OwnRead(r)
+	if known := s.secrets[secret]; granted && known != nil && own == "" {
 		known.Last = &at
 	}
 	early := at.Before(s.since)
 	if early && !granted {
 		return
 	}
-	key := use{r.GetCaller(), r.GetTakenFor(), secret}
+	key := use{r.GetCaller(), r.GetTakenFor(), secret, own}
 	n := s.uses[key]
 	if n == nil && !granted {
 		if s.refused[key.Caller]++; s.refused[key.Caller] > maxRefusedPaths && r.GetOutcome() != audit.Canary.String() {
@@ -103,6 +105,7 @@ func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, gran
 		return
 	}
 	switch {
+	case granted && own != "":
 	case granted:
 		n.New = !n.before
 		n.Uses++
@@ -142,7 +145,7 @@ func (s *Summary) Used() []UsedSecret {
 		}
 	}
 	slices.SortFunc(used, func(a, b UsedSecret) int {
-		return cmp.Or(cmp.Compare(a.Caller, b.Caller), cmp.Compare(a.TakenFor, b.TakenFor), a.compare(b.secretName))
+		return cmp.Or(cmp.Compare(a.Caller, b.Caller), cmp.Compare(a.TakenFor, b.TakenFor), a.compare(b.secretName), cmp.Compare(a.OwnRead, b.OwnRead))
 	})
 	return used
 }

@@ -52,6 +52,8 @@ type Caller struct {
 	Configured bool   // false: nothing names a cluster, and calls fail with advice
 	DevDir     string // directory of the dev cluster; empty: this is another cluster
 	Project    string // TENANT/AGENT, if a project chose the command's identity
+	// ProjectAgents are Project, and the agents of that project's other environments.
+	ProjectAgents []string
 	// Provisioner is the second identity of a console in a context, for the pages about secrets. It may be nil.
 	Provisioner *client.Config
 	Outer       devproject.Outer // see FindOuter
@@ -101,7 +103,7 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	if err != nil {
 		return c, err
 	}
-	return cfg.forAgent(ctx, w.Control, agent, "project "+agent)
+	return cfg.forAgent(ctx, w, agent, "project "+agent)
 }
 
 // withoutProject uses the agent that last ran in the working directory, or else returns a caller that is not configured. A user who
@@ -110,11 +112,10 @@ func (cfg Config) withoutProject(ctx context.Context, w Workplace) (_ Caller, er
 	names, _ := contexts.Names() // there are none without a home directory
 	agent := devproject.LastRun(DevDir(), w.Dir)
 	if _, claimed := w.Projects.Owner(agent); cfg.UsesProject && agent != "" && !claimed && len(names) == 0 {
-		control, err := cfg.FindOrStart(ctx, DevDir())
-		if err != nil {
+		if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 			return Caller{}, err
 		}
-		return cfg.forAgent(ctx, control, agent, agent+", which last ran in this directory")
+		return cfg.forAgent(ctx, w, agent, agent+", which last ran in this directory")
 	}
 	c := FromFlags(cfg.Flags)
 	if c.advice, err = cfg.devAdvice(ctx, w.Nearest()); len(names) > 0 {
@@ -124,14 +125,14 @@ func (cfg Config) withoutProject(ctx context.Context, w Workplace) (_ Caller, er
 }
 
 // forAgent returns the identity that the command needs to work on an agent of the dev cluster, and describes that agent to the user.
-func (cfg Config) forAgent(ctx context.Context, control *dev.Control, agent, description string) (Caller, error) {
-	id, err := projectCall{control, agent, cfg.Secret}.identity(ctx, cfg.Class)
+func (cfg Config) forAgent(ctx context.Context, w Workplace, agent, description string) (Caller, error) {
+	id, err := projectCall{w.Control, agent, cfg.Secret}.identity(ctx, cfg.Class)
 	if err != nil {
 		return Caller{}, err
 	}
 	cfg.Say("using the dev cluster and %s, as %s", description, classOf(id))
-	c, err := InDev(ctx, control, cfg.Flags, id)
-	c.Project = agent
+	c, err := InDev(ctx, w.Control, cfg.Flags, id)
+	c.Project, c.ProjectAgents = agent, w.AgentsWith(agent)
 	return c, err
 }
 

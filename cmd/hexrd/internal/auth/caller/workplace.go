@@ -124,9 +124,9 @@ func AgentOf(id string) string {
 	return ""
 }
 
-// Concerns reports whether a row records a call by an agent, or a call on its secrets.
-func Concerns(r *hexrv1.AuditRow, agent string) bool {
-	return AgentOf(cmp.Or(r.GetTakenFor(), r.GetCaller())) == agent || AgentOf(r.GetScope()) == agent
+// Concerns reports whether a row records a call by one of the agents, or a call on their secrets.
+func Concerns(r *hexrv1.AuditRow, agents []string) bool {
+	return slices.Contains(agents, AgentOf(cmp.Or(r.GetTakenFor(), r.GetCaller()))) || slices.Contains(agents, AgentOf(r.GetScope()))
 }
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
