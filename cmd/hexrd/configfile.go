@@ -92,9 +92,6 @@ func readConfigFile(file string) (map[string]yaml.Node, error) {
 		return nil, fmt.Errorf("read config: %w", err)
 	}
 	values, err := parseConfig(data)
-	if before, _, pasted := strings.Cut(string(data), "\u00a0"); err != nil && pasted {
-		err = fmt.Errorf("%w; line %d has a no-break space, which YAML does not read as a space", err, 1+strings.Count(before, "\n"))
-	}
 	if err != nil {
 		return nil, fmt.Errorf("config %s: %w", file, err)
 	}

@@ -74,14 +74,3 @@ func TestDeployedConfiguration(t *testing.T) {
 		t.Errorf("join %q, %v, socket %q", join, err, start.Flag("socket").Value)
 	}
 }
-
-func TestConfigurationFromAWebPage(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "hexrd.yaml")
-	if err := os.WriteFile(file, []byte("# n1\ndata_dir:\u00a0/data\nbind: :7443\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := readConfigFile(file); err == nil || !strings.Contains(err.Error(), "line 2 has a no-break space") {
-		t.Errorf("got %v", err)
-	}
-}

@@ -37,11 +37,10 @@ nodes restart, which delays calls for a moment. The command fails unless the cop
 			if err != nil {
 				return err
 			}
-			words, err := passphrase.words()
-			if err != nil {
-				return err
+			if passphrase.unfit != nil {
+				return passphrase.unfit
 			}
-			to, err := age.NewScryptRecipient(words)
+			to, err := age.NewScryptRecipient(passphrase.words)
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
@@ -30,15 +32,17 @@ func TestPassphraseFilesMeanTheirWords(t *testing.T) {
 			var got string
 			p, err := scanPassphrase(iotest.OneByteReader(bytes.NewReader(file)))
 			if err == nil {
-				got, err = p.words()
+				got, err = p.words, p.unfit
 			}
 			if got != want || (err != nil) != (want == "") {
 				t.Errorf("%q means %q: %v", file, got, err)
 			}
 		}
 	}
-	if words, err := passphrase("p\x00w\x00\n").words(); err == nil {
-		t.Errorf("UTF-16 without a mark means %q", words)
+	for _, file := range []string{"p\x00w\x00\n", "\xff\xfep\x00w", "\xff\xfep\x00abc\n"} {
+		if p, err := scanPassphrase(strings.NewReader(file)); err != nil || !strings.Contains(fmt.Sprint(p.unfit), "save it as UTF-8") {
+			t.Errorf("%q may encrypt a new backup: %v, %v", file, p.unfit, err)
+		}
 	}
 }
 

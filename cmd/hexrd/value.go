@@ -97,12 +97,9 @@ func withoutMark(value []byte) []byte {
 
 // doubtAbout names what an editor or a paste may have added to a value, or returns "".
 func doubtAbout(value []byte) string {
-	_, wide := textfile.Decode(value)
 	switch trimmed := bytes.TrimSpace(value); {
 	case textfile.HasMark(value):
-		return "starts with a byte order mark (BOM)"
-	case wide != nil && asciiLine.Match(bytes.ReplaceAll(value, []byte{0}, nil)):
-		return "looks like UTF-16"
+		return "starts with a byte order mark (BOM): if it is text, save it as UTF-8 without one"
 	case len(trimmed) < len(value) && asciiLine.Match(trimmed):
 		return "has spaces or blank lines around it"
 	case dotenv.IsSampleFor(true, string(value)):

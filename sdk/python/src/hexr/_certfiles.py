@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import codecs
 import os
 import re
 import stat
@@ -45,7 +44,7 @@ def _read(variable: str, path: str, *kinds: str) -> tuple[str, bytes]:
             raise IdentityError(f"{variable} is not a regular file of at most 1 MiB")
         with open(path, "rb") as file:
             data = file.read(_MAX)
-        text = data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "latin-1")
+        text = data.replace(b"\0", b"").decode("latin-1")  # PEM is ASCII, to which UTF-16 only adds zero bytes
         for kind in kinds:
             blocks = re.findall(f"-----BEGIN {kind}-----([^-]*)-----END {kind}-----", text)
             if der := b"".join(map(base64.b64decode, blocks)):

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	word   = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
-	quoted = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
+	word   = regexp.MustCompile(`(?:\\'|'[^']*'|"[^"]*"|[^\s'"])+`)
+	quoted = regexp.MustCompile(`'([^']*)'|"([^"]*)"|\\(')`) // the last is how shell.Quote writes an apostrophe
 	// dnsName is what a node accepts as a host: two or more labels, and no IP address.
 	dnsName = regexp.MustCompile(`^([a-z\d][a-z\d-]*\.)+[a-z][a-z\d-]*$`)
 
@@ -29,7 +29,7 @@ func FromComment(line string) (*hexrv1.Binding, error) {
 	}
 	words := word.FindAllString(line, -1)
 	for i, w := range words {
-		words[i] = quoted.ReplaceAllString(w, "$1$2")
+		words[i] = quoted.ReplaceAllString(w, "$1$2$3")
 	}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)

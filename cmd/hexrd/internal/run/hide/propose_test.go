@@ -34,7 +34,7 @@ func TestProposals(t *testing.T) {
 	for name, c := range map[string]struct{ key, value, requests, flags, says string }{
 		"bearer":           {requests: "a.test/v1" + bearer, flags: toA, says: "--yes A_KEY=a.test"},
 		"header and port":  {requests: "a.test:8443/\nX-Key: Token " + value, flags: toA + ":8443 --header 'X-Key: Token {}'"},
-		"basic":            {requests: "a.test/" + basic("o'neil", value), flags: toA + ` --basic 'o'"'"'neil'`},
+		"basic":            {requests: "a.test/" + basic("o'neil", value), flags: toA + ` --basic 'o'\''neil'`},
 		"escaped query":    {requests: "a.test/?q=1&appid=" + escaped, flags: toA + " --query appid"},
 		"also bearer":      {requests: "a.test/\nApikey: " + value + bearer, flags: toA + " --header 'Apikey: {}' --also-bearer"},
 		"two positions":    {requests: "a.test/bot" + value + "/me" + then + "a.test/file/bot" + escaped + "/1", flags: toA + " " + toA + "/file --path 'bot{}'"},

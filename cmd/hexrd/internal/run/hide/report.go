@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // say prints a line. The program chose some of its text, which must not control the terminal.
@@ -158,5 +159,5 @@ func quote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'"'"'`) + "'"
+	return shell.Quote(word)
 }
