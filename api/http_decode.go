@@ -77,7 +77,7 @@ func decodePut(path string, r *http.Request, body []byte) (proto.Message, error)
 	if req.Role == nil {
 		req.Value = b.SecretValue()
 	}
-	if req.Binding.GetExchange() != nil { // JSON needs no field of its own for this: old nodes refuse the unknown key "exchange"
+	if req.Binding.GetExchange() != nil { // JSON has no field of its own for this secret
 		req.Value, req.ExchangeSecret = nil, req.Value
 	}
 	if b.Has("expected_version") {

@@ -36,7 +36,7 @@ paths:
         - {name: include_deleted, in: query, schema: {type: boolean}}
         - {name: overdue, in: query, description: List only secrets whose rotation is overdue. An operator who omits the scope gets results from all scopes., schema: {type: boolean}}
         - {name: folders, in: query, description: Paths with a slash after the prefix appear only as their folder., schema: {type: boolean}}
-        - {name: all_scopes, in: query, description: Also list every narrower scope. A provisioner who omits the scope gets its whole tenant. Not for agents or with folders. Needs feature level 3., schema: {type: boolean}}
+        - {name: all_scopes, in: query, description: Also list every narrower scope. A provisioner who omits the scope gets its whole tenant. Not for agents or with folders., schema: {type: boolean}}
       responses:
         "200":
           description: Metadata, never values.
@@ -121,8 +121,8 @@ paths:
                 canary: {type: string, enum: ["", refuse, block], description: "Provisioners only. Makes the secret a canary: `refuse` denies every read, and `block` also blocks the reader."}
                 expires_in: {type: string, description: "Destroy this version after a duration from 1s to 3650d. By default, it never expires."}
                 request: {type: integer, minimum: 0, description: Provisioners only. The ID of the open request that this put approves. The path and scope must match the request.}
-                object: {type: boolean, description: "The value is a JSON object whose fields Vault clients see one by one. A brokered secret cannot be an object. Needs feature level 1."}
-                keep_metadata: {type: boolean, description: "Copy the current version's metadata, instead of giving `metadata`. Needs feature level 1."}
+                object: {type: boolean, description: "The value is a JSON object whose fields Vault clients see one by one. A brokered secret cannot be an object."}
+                keep_metadata: {type: boolean, description: "Copy the current version's metadata, instead of giving `metadata`."}
       responses:
         "200":
           description: Written.
@@ -149,7 +149,7 @@ paths:
         - {$ref: "#/components/parameters/version"}
         - {$ref: "#/components/parameters/idempotencyKey"}
         - {name: destroy, in: query, schema: {type: boolean}}
-        - {name: keep_binding, in: query, description: "When destroying all versions, keep the binding for the next put. Needs feature level 1.", schema: {type: boolean}}
+        - {name: keep_binding, in: query, description: "When destroying all versions, keep the binding for the next put.", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
@@ -220,7 +220,7 @@ paths:
       operationId: rollback
       description: >-
         Copies an earlier version to a new one, with its metadata, expiry, canary mark and binding. Fails with BINDING_CHANGED if that
-        binding is unknown or allows more than today's. Needs feature level 2, and level 3 for a binding that differs from today's.
+        binding is unknown or allows more than today's.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody:
@@ -259,7 +259,7 @@ paths:
       operationId: setLimit
       description: >-
         For provisioners. Caps the uses of a brokered secret, or makes it read-only. Give `requests`, `read_only` or both; the other
-        stays as it is. Needs feature level 3.
+        stays as it is.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody:
@@ -352,7 +352,7 @@ paths:
                 data: {type: string, format: byte}
                 metadata:
                   type: object
-                  description: The new version's metadata. Defaults to the current version's. Needs feature level 1.
+                  description: The new version's metadata. Defaults to the current version's.
                   maxProperties: 16
                   additionalProperties: {type: string, maxLength: 256}
       responses:
@@ -394,7 +394,6 @@ paths:
                 scope: {type: string}
                 generation: {type: integer, minimum: 1}
                 version: {type: integer, minimum: 1, description: The pending version.}
-                grace: {type: string, description: Overrides the grace period set by rotateBegin. Ignored below feature level 1., example: 1h}
       responses:
         "200":
           description: Committed.
@@ -1072,11 +1071,11 @@ components:
         service: {type: string, description: "The name of a preset, or empty."}
         targets: {type: array, maxItems: 8, items: {$ref: "#/components/schemas/Target"}}
         exchange: {$ref: "#/components/schemas/Exchange"}
-        lead: {type: string, description: "Text before hexr~PATH in the placeholders that programs get. Agents can read it. Needs feature level 2."}
+        lead: {type: string, description: "Text before hexr~PATH in the placeholders that programs get. Agents can read it."}
     Exchange:
       type: object
       additionalProperties: false
-      description: How a broker obtains access tokens with the value. The targets get only those tokens. It contains nothing secret. Needs feature level 1.
+      description: How a broker obtains access tokens with the value. The targets get only those tokens. It contains nothing secret.
       required: [kind, url, client_id]
       properties:
         kind: {type: string, enum: [client_credentials, refresh_token, github_app]}
@@ -1093,15 +1092,15 @@ components:
         port: {type: integer, description: "0 means 443, or 5432 for postgres."}
         prefix: {type: string, description: "A path prefix, matched by whole segments. Empty allows every path.", example: /v1}
         methods: {type: array, items: {type: string}, description: Uppercase HTTP methods. Empty allows every method.}
-        place: {type: string, enum: [bearer, header, basic, query, postgres, path], description: "path is the segment directly below the prefix, and needs feature level 2."}
+        place: {type: string, enum: [bearer, header, basic, query, postgres, path], description: "path is the segment directly below the prefix."}
         name: {type: string, description: "The header or query parameter name, the user name for basic authentication, or the PostgreSQL role."}
         before: {type: string, description: "Text before the value in a header or a path segment."}
-        also_bearer: {type: boolean, description: "Only for header. The value is also sent as a bearer token. Needs feature level 2."}
-        database: {type: string, description: Only for postgres. Needs feature level 1.}
+        also_bearer: {type: boolean, description: "Only for header. The value is also sent as a bearer token."}
+        database: {type: string, description: Only for postgres.}
         scheme: {type: string, description: "Only for postgres. The scheme of the URL that programs get, such as postgresql+asyncpg."}
         parameters: {type: string, description: "Only for postgres. The query of that URL."}
-        ca: {type: string, description: "Only for postgres. PEM certificates that replace the broker's CAs, up to 10 KiB in a binding. Needs feature level 2."}
-        password_auth: {type: boolean, description: "Only for postgres. The server may ask for the password or its MD5 hash instead of SCRAM. Needs feature level 2."}
+        ca: {type: string, description: "Only for postgres. PEM certificates that replace the broker's CAs, up to 10 KiB in a binding."}
+        password_auth: {type: boolean, description: "Only for postgres. The server may ask for the password or its MD5 hash instead of SCRAM."}
     Rotation: {type: string, description: "The time between rotations, from 1s to 3650d, such as 90d, 12h or 1h30m. 0s means no schedule."}
     WatchEvent:
       type: object

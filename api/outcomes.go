@@ -193,13 +193,13 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 
 	fsmpb.Reason_REASON_NO_EARLIER_VERSION: errNotFound.With("this secret has no such earlier version: `hexrd versions` lists those that are kept"),
 	fsmpb.Reason_REASON_BINDING_CHANGED: refusal.New(codes.FailedPrecondition, "BINDING_CHANGED",
-		"that version's binding is unknown or allows more than today's, so nothing was changed. Until `hexrd upgrade finish` sets feature level 3, both must be equal. "+
+		"that version's binding is unknown or allows more than today's, so nothing was changed. "+
 			"If the binding has changed, put any value with the earlier binding, "+
 			"then use `hexrd rollback --version`. A version that was readable, or was replaced before feature level 2, must be put again"),
 	fsmpb.Reason_REASON_ROLLBACK_OF_GRANT: invalid("this secret is an OAuth grant, and a provider may revoke it if it sees an earlier refresh token: replace it with `hexrd connect`"),
 
 	fsmpb.Reason_REASON_BROKER_TOO_OLD: refusal.New(codes.FailedPrecondition, "BROKER_TOO_OLD",
-		"this broker would ignore an option of the secret's binding (--path, --also-bearer, sslrootcert or require_auth): upgrade the broker to 0.3.0 or later"),
+		"this broker would ignore an option of the secret's binding (--path, --also-bearer, sslrootcert or require_auth): upgrade the broker"),
 
 	// Brokers would turn ResourceExhausted into a 429, which services' clients retry.
 	fsmpb.Reason_REASON_LIMIT_REACHED: refusal.New(codes.PermissionDenied, "LIMIT_REACHED",

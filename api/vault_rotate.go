@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -10,7 +9,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -76,15 +74,6 @@ func (v *vaultService) RotateCommit(ctx context.Context, req *hexrv1.RotateCommi
 		return nil, err
 	}
 	commit := &fsmpb.RotateCommit{Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion()}
-	if req.GetGrace() != nil {
-		// Below level 1 the lease's grace applies, as in 0.1.0. A refusal would make the client abort, and so destroy a value that
-		// it has already given to its service.
-		if err := v.replica.requireLevel(ctx, 1); err == nil {
-			commit.Grace = proto.Int64(int64(req.GetGrace().AsDuration()))
-		} else if !errors.Is(err, refusal.UpgradeNeeded) {
-			return nil, err
-		}
-	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: commit}})
 	if err != nil {
 		return nil, err

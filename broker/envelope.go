@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// agentHeader carries an envelope: the token as its first value, and the rest as a query in its second. Brokers up to 0.2.0 read
-// the first and remove both, so no service sees either. Fronts of every version replace both, so no program can choose them.
+// agentHeader carries an envelope: the token as its first value, and the rest as a query in its second. The broker removes
+// both, so no service sees either. The front replaces both, so no program can choose them.
 const agentHeader = "Hexr-Agent-Token"
 
 // envelope is what a front tells the broker about a request.
 type envelope struct {
 	token string // the agent's JWT-SVID
-	front string // tells apart the processes that share a SPIFFE ID; empty from fronts up to 0.2.0
+	front string // tells apart the processes that share a SPIFFE ID
 	scope string // see FrontConfig.Scope
 }
 

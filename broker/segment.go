@@ -14,7 +14,7 @@ import (
 )
 
 // pathSecretHeader repeats a placeholder that a request has only in its path. The broker never takes a secret's name from the path
-// itself, because fronts up to 0.2.0 don't look there when they enforce --only and roles.
+// itself, so it uses only names that the front has checked against --only and roles.
 const pathSecretHeader = "Hexr-Path-Secret" //nolint:gosec // a header's name
 
 var (

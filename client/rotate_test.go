@@ -61,6 +61,31 @@ func TestRotatorMeetsAnOutage(t *testing.T) {
 	}
 }
 
+// TestRotateChecksTheLevelBeforeItGenerates: the node does not confirm the feature level that metadata needs.
+func TestRotateChecksTheLevelBeforeItGenerates(t *testing.T) {
+	n := serveNode(t, freshLease{}, func(*frames.Conn) {})
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers([]*node{n})}
+	for generates, metadata := range map[bool]map[string]string{true: nil, false: {"owner": "ann"}} {
+		generated := false
+		_, err := c.Rotate(t.Context(), "k", RotateOptions{Metadata: metadata, Generate: func(context.Context) ([]byte, error) {
+			generated = true
+			return []byte("new"), nil
+		}})
+		if err == nil || generated != generates {
+			t.Errorf("with the metadata %v, Rotate generated a key: %v, and returned %v", metadata, generated, err)
+		}
+	}
+}
+
+// freshLease is a node that grants a rotation's lease, and refuses all other calls.
+type freshLease struct {
+	hexrv1.UnimplementedVaultServer
+}
+
+func (freshLease) RotateBegin(context.Context, *hexrv1.RotateBeginRequest) (*hexrv1.RotateBeginResponse, error) {
+	return &hexrv1.RotateBeginResponse{Generation: 1}, nil
+}
+
 // slowCommit is a node that applies a commit, and answers it only after it has refused a renewal of the finished lease.
 type slowCommit struct {
 	hexrv1.UnimplementedVaultServer

@@ -59,7 +59,7 @@ func (s *script) SetWriteDeadline(time.Time) error { return nil }
 
 // FuzzALPN: raft and gRPC are only what says so exactly.
 func FuzzALPN(f *testing.F) {
-	f.Add("hexr-raft")
+	f.Add("hexr-raft/2")
 	f.Add("h2,http/1.1")
 	f.Add("h2,HEXR-RAFT")
 	f.Fuzz(func(t *testing.T, list string) {

@@ -136,7 +136,7 @@ func TestFormerLeaderStartsNoElection(t *testing.T) {
 			})
 			h := watchHandOver(n1, func(status *PeerStatus) {
 				other()
-				status.Term = 0 // as from 0.7.0
+				status.Term = 0 // as in an answer from before that election
 			})
 			if err := h.Transfer(t.Context(), target); !errors.Is(err, want) {
 				t.Errorf("the transfer returned %v, want %v", err, want)

@@ -76,7 +76,7 @@ func (n *Node) replaceSnapshot(ctx context.Context, term uint64) {
 	}
 }
 
-// checkReceived verifies the leader's checkpoint, and leaves its bad blocks behind. Leaders up to 0.8.0 verify only the live rows.
+// checkReceived verifies the leader's checkpoint, and leaves its bad blocks behind.
 func (s *snapshots) checkReceived(dir string) error {
 	repaired, err := store.Repair(context.Background(), dir, s.keys) // raft gives a sink no context
 	switch {

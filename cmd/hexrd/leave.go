@@ -24,7 +24,7 @@ or a token from ` + "`hexrd token create NODE-ID --replace`" + `.`,
 				Node    string
 				Members *hexrv1.MembersResponse
 			}
-			if askAdmin(cmd, http.MethodGet, "/members", nil, &cluster) == nil { // nodes up to 0.8.0 lack the route
+			if askAdmin(cmd, http.MethodGet, "/members", nil, &cluster) == nil { // only for the warnings
 				warnOfRisks(cmd, cluster.Node, cluster.Members)
 			}
 			if err := askAdmin(cmd, http.MethodPost, "/leave", nil, nil); err != nil {

@@ -99,7 +99,7 @@ func withoutMark(value []byte) []byte {
 func doubtAbout(value []byte) string {
 	switch trimmed := bytes.TrimSpace(value); {
 	case textfile.HasMark(value):
-		return "starts with a byte order mark (BOM): if it is text, save it as UTF-8 without one"
+		return "starts with a byte order mark (BOM), so if it is text, save it as UTF-8 without one"
 	case len(trimmed) < len(value) && asciiLine.Match(trimmed):
 		return "has spaces or blank lines around it"
 	case dotenv.IsSampleFor(true, string(value)):

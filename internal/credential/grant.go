@@ -18,14 +18,13 @@ type Grant struct {
 	IssuedAt    time.Time `json:"issued_at,omitzero"`
 	ExpiresAt   time.Time `json:"expires_at,omitzero"` // zero if the provider did not say
 
-	// Revoked says that the provider rejected the refresh token at the last attempt. Brokers of 0.2.0 then never send it again.
-	// Later ones wait until RetryAt.
+	// Revoked says that the provider rejected the refresh token at the last attempt. Brokers then wait until RetryAt.
 	Revoked    bool      `json:"revoked,omitempty"`
 	Rejections uint      `json:"rejections,omitempty"` // in a row
 	RetryAt    time.Time `json:"retry_at,omitzero"`
 }
 
-// NoRefreshToken is the RefreshToken of a grant that expires with its access token. Nodes and brokers of 0.2.0 refuse an empty one.
+// NoRefreshToken is the RefreshToken of a grant that expires with its access token. Stored grants contain this text.
 const NoRefreshToken = "hexrd:none"
 
 var errNoGrant = errors.New("the value is not an OAuth grant")

@@ -13,7 +13,6 @@ type FrontStatus struct {
 	Notes string            `json:"notes,omitempty"` // lines for the user, since the last status
 	Route string            `json:"route"`           // a digest of the proxy and CAs that it uses
 	Bound []string          `json:"bound,omitempty"` // HOST:PORT of its keys' HTTPS services
-	Proxy string            `json:"proxy,omitempty"` // the proxy mode; empty only if 0.4.0 serves it
 	// Failure says why the front does not serve.
 	Failure string `json:"failure,omitempty"`
 }

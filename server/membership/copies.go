@@ -36,10 +36,10 @@ func (s Self) CheckCopies(ctx context.Context) error {
 	return nil
 }
 
-// checkOnlyCopy fails if a process other than this one answers at an address with the same disk. Nodes up to 0.3.0 don't name
-// their process. A cluster's only node is exempt, because it shares no quorum with its copies.
+// checkOnlyCopy fails if a process other than this one answers at an address with the same disk. A cluster's only node is
+// exempt, because it shares no quorum with its copies.
 func (c Config) checkOnlyCopy(ctx context.Context, addr string, auditKey []byte, process string) error {
-	if process == "" || len(c.Replica.Servers()) < 2 {
+	if len(c.Replica.Servers()) < 2 {
 		return nil
 	}
 	a := cluster.AskAll(ctx, []*fsmpb.Server{{Address: addr}}, c.askStatus)[0] // with an ID, the Locator could redirect the call

@@ -9,7 +9,6 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/sleep"
-	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/internal/standing"
 )
 
@@ -19,17 +18,19 @@ const (
 	probePause = 5 * time.Millisecond
 )
 
+// probeLimit is half of a leader's lease. If the quorum needed a server that is slower, every call would wait for that server.
+const probeLimit = 500 * time.Millisecond
+
 // notKeepingUpWithinLease returns the servers that a quorum can't rely on now, by ID and with the reason. Only the leader can tell.
 //
-// It applies the test of package standing to a new entry. A server must store that entry within node.DefaultLease (500 ms), which is
-// half of a leader's lease. If the quorum needed a slower server, every call would wait for that server.
+// It applies the test of package standing to a new entry. A server must store that entry within probeLimit.
 func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.Server) (map[string]string, error) {
 	why := map[string]string{}
 	unproven := slices.DeleteFunc(slices.Clone(servers), func(srv *fsmpb.Server) bool { return srv.GetId() == s.NodeID })
 	for probe := 0; probe < probes && len(unproven) > 0; probe++ {
 		index, committed := s.sendProbe(ctx)
 		answers := cluster.AskAll(ctx, unproven, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-			lease, cancel := context.WithTimeout(ctx, node.DefaultLease)
+			lease, cancel := context.WithTimeout(ctx, probeLimit)
 			defer cancel()
 			return standing.Ask(lease, index, func() (*clusterpb.StatusResponse, error) { return s.askStatus(ctx, srv) })
 		})

@@ -111,7 +111,7 @@ func (a *attack) noRaft(identities ...string) {
 	a.t.Helper()
 	id := a.ID()
 	for _, as := range identities {
-		conn, err := a.dial(a.TLSWith(a.as(as), "hexr-raft"))
+		conn, err := a.dial(a.TLSWith(a.as(as), "hexr-raft/2"))
 		if err != nil {
 			continue
 		}

@@ -26,7 +26,7 @@ import (
 var tlsAttacks = []row{
 	{"raft-port", "Opening a Raft stream without being a member of this cluster",
 		"TLS alert, or the connection closes before any Raft data", (*attack).raftPort},
-	{"alpn", "Negotiating `hexr-raft` as an agent, calling without a certificate, or offering an unknown protocol", "Refused", (*attack).alpn},
+	{"alpn", "Negotiating `hexr-raft/2` as an agent, calling without a certificate, or offering an unknown protocol", "Refused", (*attack).alpn},
 	{"tls-version", "TLS 1.2 and older", "TLS alert", (*attack).tlsVersion},
 	{"tls-resumption", "Resuming a TLS session", "The node issues no tickets, so it verifies every connection in full", (*attack).resumption},
 	{"stolen-certificate", "The victim's certificate without its private key", "TLS alert", (*attack).stolenCertificate},
@@ -46,7 +46,7 @@ func (a *attack) raftPort() {
 		})},
 		"no member": a.as("/hexr/node/n9"), "another cluster": a.as("/hexr/node/n1"),
 	} {
-		conn, err := a.dial(a.TLSWith(certs, "hexr-raft"))
+		conn, err := a.dial(a.TLSWith(certs, "hexr-raft/2"))
 		if err != nil {
 			continue
 		}
@@ -58,8 +58,8 @@ func (a *attack) raftPort() {
 }
 
 func (a *attack) alpn() {
-	if conn, err := a.dial(a.TLSWith(a.as(victim), "h2", "http/1.1", "hexr-raft")); err == nil {
-		if p := conn.ConnectionState().NegotiatedProtocol; p != "hexr-raft" {
+	if conn, err := a.dial(a.TLSWith(a.as(victim), "h2", "http/1.1", "hexr-raft/2")); err == nil {
+		if p := conn.ConnectionState().NegotiatedProtocol; p != "hexr-raft/2" {
 			a.t.Errorf("an offer of all protocols became %q", p)
 		}
 		if _, err := conn.Read(make([]byte, 1)); err == nil {
@@ -92,7 +92,7 @@ func (a *attack) alpn() {
 }
 
 func (a *attack) tlsVersion() {
-	for _, alpn := range []string{"hexr-raft", "hexr-session", "h2", "http/1.1"} {
+	for _, alpn := range []string{"hexr-raft/2", "hexr-session", "h2", "http/1.1"} {
 		cfg := a.TLSWith(a.as("/hexr/node/n1"), alpn)
 		cfg.MinVersion, cfg.MaxVersion = tls.VersionTLS10, tls.VersionTLS12
 		if _, err := a.dial(cfg); err == nil {

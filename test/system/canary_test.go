@@ -267,7 +267,7 @@ func (r *canaryRun) overHTTP(addr string) {
 // overTLS has canaries in hellos, and in what is no protocol at all.
 func (r *canaryRun) overTLS(addr string) {
 	cert := r.pki.leaf(r.agentPath(), nil)
-	for _, alpn := range [][]string{{"h2"}, {"http/1.1"}, {"hexr-raft"}, {r.name()}, {r.name(), "h2"}, nil} {
+	for _, alpn := range [][]string{{"h2"}, {"http/1.1"}, {"hexr-raft/2"}, {r.name()}, {r.name(), "h2"}, nil} {
 		for _, text := range []string{
 			r.name() + "\r\n\r\n", "GET /" + r.name() + " HTTP/9.9\r\n\r\n", "GET / HTTP/1.1\r\n" + r.name() + "\r\n\r\n",
 			"GET /" + r.name() + " HTTP/1.1\r\nHost: " + r.name() + "\r\nHost: " + r.name() + "\r\n\r\n",

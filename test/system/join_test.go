@@ -48,6 +48,14 @@ func (m *machine) launch(stdin io.Reader, args ...string) {
 	m.cmd, m.stderr, m.exited = cmd, stderr, exited
 }
 
+// startCluster starts the node, and initializes a cluster on it.
+func (m *machine) startCluster(ca *testcluster.Authority) {
+	m.t.Helper()
+	m.launch(nil, "start")
+	m.call(identityFlags(ca, m.t.TempDir(), "/hexr/operator/ann"), "", "init")
+	m.logs("node runs")
+}
+
 // logs waits until the node has logged a text.
 func (m *machine) logs(text string) {
 	m.t.Helper()
@@ -187,9 +195,10 @@ func TestJoinWithAClusterOfItsOwn(t *testing.T) {
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	n1, n2 := newMachine(t, ca, "n1"), newMachine(t, ca, "n2")
-	n2.launch(nil, "start", "--bootstrap")
-	n2.logs("node runs")
-	for _, args := range [][]string{{"start", "--bootstrap"}, {"start", "--join", n2.addr}, {"join", n2.addr}} {
+	n1.startCluster(ca)
+	n1.signal(syscall.SIGTERM)
+	n2.startCluster(ca)
+	for _, args := range [][]string{{"start"}, {"start", "--join", n2.addr}, {"join", n2.addr}} {
 		n1.launch(nil, args...)
 		n1.logs("node runs")
 		if said := strings.Contains(n1.stderr.String(), "joined nothing"); said != (args[0] == "join") {

@@ -98,9 +98,9 @@ func TestPastingAtOtherPrompts(t *testing.T) {
 func TestPastingSeveralShares(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
-	n1 := newMachine(t, testcluster.NewAuthority(t), "n1")
-	n1.launch(nil, "start", "--bootstrap")
-	n1.logs("node runs")
+	ca := testcluster.NewAuthority(t)
+	n1 := newMachine(t, ca, "n1")
+	n1.startCluster(ca)
 	onNode := func(args ...string) (out string) {
 		testcluster.Until(t, args[0], func() bool {
 			var err error

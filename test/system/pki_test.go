@@ -146,7 +146,7 @@ func (r *canaryRun) withCertificates(addr string) {
 			func(c *x509.Certificate) { c.URIs[0].Path = "/hexr/node/" + r.name() },
 		} {
 			cert := p.leaf(r.agentPath(), change)
-			for _, alpn := range []string{"http/1.1", "h2", "hexr-raft"} {
+			for _, alpn := range []string{"http/1.1", "h2", "hexr-raft/2"} {
 				conn, err := tls.Dial("tcp", addr, &tls.Config{
 					Certificates: []tls.Certificate{cert}, NextProtos: []string{alpn}, InsecureSkipVerify: true,
 				})

@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Auth gives SVIDs to callers that have no SPIRE. Only hexrd accepts these SVIDs. The service needs feature level 1.
+// Auth gives SVIDs to callers that have no SPIRE. Only hexrd accepts these SVIDs.
 // No RPC adds an OIDC issuer: `hexrd oidc add` uses a node's admin socket.
 type AuthClient interface {
 	// Login exchanges an OIDC ID token for an X.509-SVID that lasts 30 minutes. It needs no client certificate.
@@ -121,7 +121,7 @@ func (c *authClient) SetOIDCKeys(ctx context.Context, in *SetOIDCKeysRequest, op
 // All implementations must embed UnimplementedAuthServer
 // for forward compatibility.
 //
-// Auth gives SVIDs to callers that have no SPIRE. Only hexrd accepts these SVIDs. The service needs feature level 1.
+// Auth gives SVIDs to callers that have no SPIRE. Only hexrd accepts these SVIDs.
 // No RPC adds an OIDC issuer: `hexrd oidc add` uses a node's admin socket.
 type AuthServer interface {
 	// Login exchanges an OIDC ID token for an X.509-SVID that lasts 30 minutes. It needs no client certificate.

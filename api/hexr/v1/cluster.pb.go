@@ -755,15 +755,14 @@ type Member struct {
 	MaxLevel                uint32                 `protobuf:"varint,41,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                // the highest feature level that the member supports; 0 if it does not answer
 	CertificateLacksAddress bool                   `protobuf:"varint,42,opt,name=certificate_lacks_address,json=certificateLacksAddress,proto3" json:"certificate_lacks_address,omitempty"` // its certificate comes from `hexrd cert`, and is for other hosts than that of address
 	CatchingUp              bool                   `protobuf:"varint,43,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                          // it answers, but is behind the leader and may be stuck; failures_borne does not count it
-	DiskMissingBytes        uint64                 `protobuf:"varint,44,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"`                      // as in StatusResponse, for the largest store of any member; 0 for nodes up to 0.4.0
-	SlowWrite               *durationpb.Duration   `protobuf:"bytes,45,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                              // as in StatusResponse; unset for nodes up to 0.7.0
+	DiskMissingBytes        uint64                 `protobuf:"varint,44,opt,name=disk_missing_bytes,json=diskMissingBytes,proto3" json:"disk_missing_bytes,omitempty"`                      // as in StatusResponse, for the largest store of any member
+	SlowWrite               *durationpb.Duration   `protobuf:"bytes,45,opt,name=slow_write,json=slowWrite,proto3" json:"slow_write,omitempty"`                                              // as in StatusResponse
 	CutOff                  bool                   `protobuf:"varint,46,opt,name=cut_off,json=cutOff,proto3" json:"cut_off,omitempty"`                                                      // the leader reaches it, but it has reached no other voter for 30 s, so it serves no calls
-	DamagedFiles            []string               `protobuf:"bytes,47,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                                     // as in StatusResponse; unset for nodes up to 0.8.0
+	DamagedFiles            []string               `protobuf:"bytes,47,rep,name=damaged_files,json=damagedFiles,proto3" json:"damaged_files,omitempty"`                                     // as in StatusResponse
 	ScrubbedAt              *timestamppb.Timestamp `protobuf:"bytes,48,opt,name=scrubbed_at,json=scrubbedAt,proto3" json:"scrubbed_at,omitempty"`                                           // likewise
 	SnapshotsFailing        bool                   `protobuf:"varint,49,opt,name=snapshots_failing,json=snapshotsFailing,proto3" json:"snapshots_failing,omitempty"`                        // likewise
 	Backlog                 bool                   `protobuf:"varint,50,opt,name=backlog,proto3" json:"backlog,omitempty"`                                                                  // likewise
-	// How far its clock is ahead of the voters' median, or behind it if negative. Unset if that is within 5 s, or if the node that
-	// answers runs 0.9.0 or earlier.
+	// How far its clock is ahead of the voters' median, or behind it if negative. Unset if that is within 5 s.
 	ClockSkew     *durationpb.Duration `protobuf:"bytes,51,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1857,7 +1856,7 @@ type BlockRequest struct {
 	Subject   string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	RequestId []byte                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// If set, only credentials issued before this time are refused, along with the tokens derived from them. That is permanent:
-	// Unblock does not lift it. It needs feature level 2.
+	// Unblock does not lift it.
 	IssuedBefore  *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=issued_before,json=issuedBefore,proto3" json:"issued_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3275,7 +3274,7 @@ type BackupResponse struct {
 	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`                            // in the first one; the backup has everything that was stored before this time
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
 	Epoch         string                 `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"` // in the first one (see StatusResponse)
-	Node          string                 `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`   // in the first one: the node that makes the backup; empty from nodes up to 0.9.0
+	Node          string                 `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`   // in the first one: the node that makes the backup
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3438,7 +3437,7 @@ type ReportBackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Every         *durationpb.Duration   `protobuf:"bytes,1,opt,name=every,proto3" json:"every,omitempty"`                                      // time between backups
 	Failing       bool                   `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"`                                 // the last attempt failed
-	ShortOfSpace  bool                   `protobuf:"varint,3,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"` // its volume holds fewer backups than it should keep; nodes up to 0.9.0 refuse this field
+	ShortOfSpace  bool                   `protobuf:"varint,3,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"` // its volume holds fewer backups than it should keep
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

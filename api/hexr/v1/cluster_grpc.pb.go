@@ -63,8 +63,7 @@ type ClusterClient interface {
 	// UPGRADE_NEEDED while a member runs an older version than the others, or does not answer.
 	FinishUpgrade(ctx context.Context, in *FinishUpgradeRequest, opts ...grpc.CallOption) (*FinishUpgradeResponse, error)
 	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
-	// calls it before it sends a field that needs a level, because nodes of 0.1.0 silently drop unknown fields. Those nodes
-	// answer UNIMPLEMENTED.
+	// calls it before work that a later refusal would waste, such as generating a key.
 	RequireLevel(ctx context.Context, in *RequireLevelRequest, opts ...grpc.CallOption) (*RequireLevelResponse, error)
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	ListTokens(ctx context.Context, in *ListTokensRequest, opts ...grpc.CallOption) (*ListTokensResponse, error)
@@ -379,8 +378,7 @@ type ClusterServer interface {
 	// UPGRADE_NEEDED while a member runs an older version than the others, or does not answer.
 	FinishUpgrade(context.Context, *FinishUpgradeRequest) (*FinishUpgradeResponse, error)
 	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
-	// calls it before it sends a field that needs a level, because nodes of 0.1.0 silently drop unknown fields. Those nodes
-	// answer UNIMPLEMENTED.
+	// calls it before work that a later refusal would waste, such as generating a key.
 	RequireLevel(context.Context, *RequireLevelRequest) (*RequireLevelResponse, error)
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	ListTokens(context.Context, *ListTokensRequest) (*ListTokensResponse, error)

@@ -17,15 +17,6 @@ import (
 // lower case; unset messages are left out.
 func ToJSON(m proto.Message) any { return messageJSON(m.ProtoReflect()) }
 
-// omitEmpty has the fields that released responses lack. The released OpenAPI document forbids unknown properties, so clients that
-// validate against it must not see these until somebody uses their feature.
-var omitEmpty = map[protoreflect.FullName]bool{
-	"hexr.v1.GetResponse.object": true, "hexr.v1.SecretInfo.object": true, "hexr.v1.PutResponse.metadata": true, "hexr.v1.ListResponse.folders": true,
-	"hexr.v1.Target.database": true, "hexr.v1.Target.scheme": true, "hexr.v1.Target.parameters": true,
-	"hexr.v1.Target.also_bearer": true, "hexr.v1.Binding.lead": true, "hexr.v1.Target.ca": true, "hexr.v1.Target.password_auth": true,
-	"hexr.v1.LoginResponse.classes": true,
-}
-
 func messageJSON(m protoreflect.Message) any {
 	switch v := m.Interface().(type) {
 	case *timestamppb.Timestamp:
@@ -37,7 +28,7 @@ func messageJSON(m protoreflect.Message) any {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)
-		if !m.Has(f) && (f.HasPresence() || omitEmpty[f.FullName()]) {
+		if !m.Has(f) && f.HasPresence() {
 			continue
 		}
 		out[string(f.Name())] = fieldJSON(f, m.Get(f))

@@ -33,8 +33,8 @@ const (
 	Place_HEADER            Place = 2
 	Place_BASIC             Place = 3 // the password
 	Place_QUERY             Place = 4
-	Place_POSTGRES          Place = 5 // the password of a PostgreSQL login; needs feature level 1
-	// The path segment directly below the prefix. The value may be a whole URL that ends with that segment. Needs feature level 2.
+	Place_POSTGRES          Place = 5 // the password of a PostgreSQL login
+	// The path segment directly below the prefix. The value may be a whole URL that ends with that segment.
 	Place_PATH Place = 6
 )
 
@@ -503,9 +503,9 @@ type Binding struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Service  string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // the name of a preset, or empty; it tells `hexrd run` which variables to set
 	Targets  []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // up to 8; the first that fits a request decides
-	Exchange *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself. Needs feature level 1
+	Exchange *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself
 	// Text before hexr~PATH in the placeholders that programs get, for clients that check a key's form. Agents can read it, and it
-	// restricts nothing. Needs feature level 2.
+	// restricts nothing.
 	Lead          string `protobuf:"bytes,4,opt,name=lead,proto3" json:"lead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -662,9 +662,8 @@ type Target struct {
 	Scheme     string `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // such as postgresql+asyncpg; empty: postgresql
 	Parameters string `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // a query, such as schema=shop
 	// Only for HEADER: the value also goes in Authorization: Bearer, and requests with another Authorization are refused.
-	// Needs feature level 2.
 	AlsoBearer bool `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"`
-	// Only for POSTGRES. Both need feature level 2.
+	// Only for POSTGRES.
 	Ca            string `protobuf:"bytes,12,opt,name=ca,proto3" json:"ca,omitempty"`                                          // PEM certificates, which replace the broker's CAs for this server; up to 10 KiB in a binding
 	PasswordAuth  bool   `protobuf:"varint,13,opt,name=password_auth,json=passwordAuth,proto3" json:"password_auth,omitempty"` // the server may ask for the password or its MD5 hash instead of SCRAM
 	unknownFields protoimpl.UnknownFields
@@ -1301,7 +1300,7 @@ type ListRequest struct {
 	Overdue        bool                   `protobuf:"varint,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                                     // only those whose rotation is overdue; an operator who names no scope gets those of all scopes
 	Folders        bool                   `protobuf:"varint,7,opt,name=folders,proto3" json:"folders,omitempty"`                                     // paths with a slash after the prefix appear only as their folder
 	// Also list every narrower scope, in the order of scope, then path. A provisioner who names no scope gets its whole tenant.
-	// It is not for agents, excludes folders, and needs feature level 3.
+	// It is not for agents, and excludes folders.
 	AllScopes     bool `protobuf:"varint,8,opt,name=all_scopes,json=allScopes,proto3" json:"all_scopes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2073,7 +2072,7 @@ type DestroyRequest struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // 0: all versions
 	RequestId     []byte                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	KeepBinding   bool                   `protobuf:"varint,5,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"` // when destroying all versions: the next put is still brokered. Needs feature level 1
+	KeepBinding   bool                   `protobuf:"varint,5,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"` // when destroying all versions: the next put is still brokered
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3018,7 +3017,7 @@ type RotateStageRequest struct {
 	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Value      []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
-	// The new version's metadata; empty: that of the current version. Needs feature level 1.
+	// The new version's metadata; empty: that of the current version.
 	Metadata      map[string]string `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3189,14 +3188,12 @@ func (x *RotateStageResponse) GetMetadata() map[string]string {
 }
 
 type RotateCommitRequest struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope      string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
-	Version    uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
-	// Overrides the grace of RotateBeginRequest, which is the better place for it. Ignored below feature level 1.
-	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	Version       uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3264,13 +3261,6 @@ func (x *RotateCommitRequest) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
-}
-
-func (x *RotateCommitRequest) GetGrace() *durationpb.Duration {
-	if x != nil {
-		return x.Grace
-	}
-	return nil
 }
 
 type RotateCommitResponse struct {
@@ -3646,12 +3636,11 @@ type UseRequest struct {
 	Host       string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
 	Port       uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
 	UrlPath    string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
-	// For a PostgreSQL connection, instead of method, host, port and url_path. Needs feature level 1.
+	// For a PostgreSQL connection, instead of method, host, port and url_path.
 	Database string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
-	// Use only the secret in this scope, as in a get. Needs feature level 2.
+	// Use only the secret in this scope, as in a get.
 	Scope string `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
 	// The highest feature level whose targets the broker implements. PATH, also_bearer, ca and password_auth need 2.
-	// Nodes of 0.2.0 refuse this field.
 	BrokerLevel   uint32 `protobuf:"varint,9,opt,name=broker_level,json=brokerLevel,proto3" json:"broker_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3759,8 +3748,8 @@ type UseResponse struct {
 	// If set, value is empty, and the broker exchanges exchange_secret for the credential.
 	Exchange       *Exchange `protobuf:"bytes,5,opt,name=exchange,proto3" json:"exchange,omitempty"`
 	ExchangeSecret []byte    `protobuf:"bytes,6,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
-	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret; below feature level 2, empty for a cloud role
-	Receipt        []byte    `protobuf:"bytes,8,opt,name=receipt,proto3" json:"receipt,omitempty"` // names this use in CheckUse; empty below feature level 2
+	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret
+	Receipt        []byte    `protobuf:"bytes,8,opt,name=receipt,proto3" json:"receipt,omitempty"` // names this use in CheckUse
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5477,7 +5466,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bmetadata\x18\a \x03(\v2*.hexr.v1.RotateStageResponse.MetadataEntryR\bmetadata\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa5\x02\n" +
 	"\x13RotateCommitRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -5489,8 +5478,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
 	"generation\x12!\n" +
-	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\x12@\n" +
-	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationB\x0f\xbaH\f\xaa\x01\t\"\x05\b\x80\xce\xda\x032\x00R\x05grace\"\xd5\x01\n" +
+	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversionJ\x04\b\x06\x10\a\"\xd5\x01\n" +
 	"\x14RotateCommitResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -5862,85 +5850,84 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	78, // 41: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
 	74, // 42: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
 	75, // 43: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	77, // 44: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
-	78, // 45: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	77, // 46: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	77, // 47: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	78, // 48: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 49: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 50: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 51: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	50, // 52: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	78, // 53: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	6,  // 54: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	78, // 55: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
-	76, // 56: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
-	57, // 57: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
-	78, // 58: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 59: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 60: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	78, // 61: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	78, // 62: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	64, // 63: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 64: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 65: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 66: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 67: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 68: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 69: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 70: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 71: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	27, // 72: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	29, // 73: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	32, // 74: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	34, // 75: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	36, // 76: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	38, // 77: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	40, // 78: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	42, // 79: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	44, // 80: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	46, // 81: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	48, // 82: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	51, // 83: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	53, // 84: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	55, // 85: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	59, // 86: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
-	61, // 87: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	63, // 88: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	65, // 89: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	67, // 90: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 91: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 92: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 93: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 94: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 95: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 96: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 97: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 98: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	28, // 99: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	30, // 100: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	33, // 101: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	35, // 102: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	37, // 103: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	39, // 104: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	41, // 105: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	43, // 106: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	45, // 107: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	47, // 108: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	49, // 109: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	52, // 110: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	54, // 111: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	56, // 112: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	60, // 113: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
-	62, // 114: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	64, // 115: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	66, // 116: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	64, // 117: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	91, // [91:118] is the sub-list for method output_type
-	64, // [64:91] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	78, // 44: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	77, // 45: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	77, // 46: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	78, // 47: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 48: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 49: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 50: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	50, // 51: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	78, // 52: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 53: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	78, // 54: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	76, // 55: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	57, // 56: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
+	78, // 57: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 58: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 59: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	78, // 60: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	78, // 61: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	64, // 62: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 63: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 64: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 65: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 66: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 67: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 68: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 69: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 70: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	27, // 71: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	29, // 72: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	32, // 73: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	34, // 74: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	36, // 75: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	38, // 76: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	40, // 77: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	42, // 78: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	44, // 79: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	46, // 80: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	48, // 81: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	51, // 82: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	53, // 83: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	55, // 84: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	59, // 85: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	61, // 86: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	63, // 87: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	65, // 88: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	67, // 89: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 90: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 91: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 92: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 93: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 94: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 95: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 96: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 97: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	28, // 98: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	30, // 99: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	33, // 100: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	35, // 101: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	37, // 102: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	39, // 103: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	41, // 104: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	43, // 105: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	45, // 106: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	47, // 107: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	49, // 108: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	52, // 109: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	54, // 110: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	56, // 111: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	60, // 112: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	62, // 113: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	64, // 114: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	66, // 115: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	64, // 116: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	90, // [90:117] is the sub-list for method output_type
+	63, // [63:90] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }

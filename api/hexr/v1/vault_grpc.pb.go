@@ -62,7 +62,7 @@ type VaultClient interface {
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
 	Undelete(ctx context.Context, in *UndeleteRequest, opts ...grpc.CallOption) (*UndeleteResponse, error)
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
-	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's. Needs feature level 2.
+	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
 	Destroy(ctx context.Context, in *DestroyRequest, opts ...grpc.CallOption) (*DestroyResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
@@ -86,16 +86,16 @@ type VaultClient interface {
 	// locally and has no audit row.
 	CheckUse(ctx context.Context, in *CheckUseRequest, opts ...grpc.CallOption) (*CheckUseResponse, error)
 	// RenewBegin gives a broker the lease to refresh an OAuth grant, for 60 seconds. It fails with ROTATION_UNDER_WAY while another
-	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current. Needs feature level 1.
+	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current.
 	RenewBegin(ctx context.Context, in *RenewBeginRequest, opts ...grpc.CallOption) (*RenewBeginResponse, error)
 	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
 	// the expired lease.
 	RenewCommit(ctx context.Context, in *RenewCommitRequest, opts ...grpc.CallOption) (*RenewCommitResponse, error)
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
-	// are unaffected. Needs feature level 2.
+	// are unaffected.
 	SetClientSecret(ctx context.Context, in *SetClientSecretRequest, opts ...grpc.CallOption) (*SetClientSecretResponse, error)
 	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
-	// are. It is audited as settings.set. Needs feature level 3.
+	// are. It is audited as settings.set.
 	SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
@@ -409,7 +409,7 @@ type VaultServer interface {
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
 	Undelete(context.Context, *UndeleteRequest) (*UndeleteResponse, error)
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
-	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's. Needs feature level 2.
+	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's.
 	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
 	Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
@@ -433,16 +433,16 @@ type VaultServer interface {
 	// locally and has no audit row.
 	CheckUse(context.Context, *CheckUseRequest) (*CheckUseResponse, error)
 	// RenewBegin gives a broker the lease to refresh an OAuth grant, for 60 seconds. It fails with ROTATION_UNDER_WAY while another
-	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current. Needs feature level 1.
+	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current.
 	RenewBegin(context.Context, *RenewBeginRequest) (*RenewBeginResponse, error)
 	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
 	// the expired lease.
 	RenewCommit(context.Context, *RenewCommitRequest) (*RenewCommitResponse, error)
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
-	// are unaffected. Needs feature level 2.
+	// are unaffected.
 	SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error)
 	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
-	// are. It is audited as settings.set. Needs feature level 3.
+	// are. It is audited as settings.set.
 	SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.

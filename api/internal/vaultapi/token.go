@@ -40,7 +40,7 @@ func (r *Request) createToken(ctx context.Context) (*answer, error) {
 	ttl := cmp.Or(b.Period, b.TTL, b.Lease)              // no renewal extends a periodic token
 	shorter := cmp.Or(min(ttl, b.MaxTTL), ttl, b.MaxTTL) // 0 is unset
 	created, err := r.issued(r.node.CreateToken(ctx, time.Duration(shorter)))
-	if err == nil && b.NoParent { // 0.2.0 accepts it
+	if err == nil && b.NoParent {
 		created.Warnings = []string{"no_parent has no effect: the token expires no later than its parent"}
 	}
 	return created, err

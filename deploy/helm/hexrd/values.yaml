@@ -58,8 +58,7 @@ storage: {size: 10Gi, keySize: 1Gi, class: ""}
 
 # Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://CONTAINER/?storage_account=ACCOUNT, or file:/backups/ for a volume
 # of storage.size that is deleted with the namespace. Each backup is a full copy of the store.
-# With separate, they run in a pod whose identity can do nothing else, and otherwise in the operator's. A cluster from
-# before 0.3 needs `hexrd upgrade finish` first.
+# With separate, they run in a pod whose identity can do nothing else, and otherwise in the operator's.
 backup: {to: "file:/backups/", every: 1h, keep: 48, separate: false}
 
 # The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes delete old rows once you also set audit_keep. Empty: it stays on the nodes.

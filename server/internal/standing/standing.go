@@ -35,7 +35,7 @@ func Of(status *clusterpb.StatusResponse, err error) Standing {
 // Ask returns a member's status, and sets CatchingUp in it unless the member's log reaches index before ctx ends. The index is
 // fixed, so a member that keeps up reaches it under any load and any leader.
 //
-// The member's own word is not enough: it takes seconds to notice that it is stuck, and nodes up to 0.4.0 never do.
+// The member's own word is not enough: it takes seconds to notice that it is stuck.
 func Ask(ctx context.Context, index uint64, ask func() (*clusterpb.StatusResponse, error)) (*clusterpb.StatusResponse, error) {
 	status, err := ask()
 	for Of(status, err) == KeepsUp && status.GetLastIndex() < index {

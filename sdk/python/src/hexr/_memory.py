@@ -68,8 +68,6 @@ class MemoryTransport:
                 answer = self._secrets.get(path)
             case "PUT", "":
                 answer = self._put(path, body)
-            case "POST", "require":  # a feature level
-                answer = {}
             case "POST", "rollback":
                 kept = [old for old in self._earlier.get(path, []) if restore in (None, old["version"])]
                 answer = self._put(path, kept[-1]) if kept else None

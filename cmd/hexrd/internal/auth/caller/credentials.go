@@ -17,7 +17,7 @@ import (
 
 var (
 	// identityName matches the variables from which hexrd and its SDKs take an identity.
-	identityName = lazyregexp.New(`^(HEXR_.*|HEXRD_(SOCKET|CERT|KEY|TOKEN_FILE|UNSEAL|WRAPPER_KEY|CONFIG)|` +
+	identityName = lazyregexp.New(`^(HEXR_.*|HEXRD_(SOCKET|CERT|KEY|TOKEN_FILE|UNSEAL|CONFIG)|` +
 		client.SocketEnv + `|ACTIONS_ID_TOKEN_REQUEST_(URL|TOKEN))$`)
 	// credentialName matches the variables with which CI jobs and Vault's clients log in.
 	credentialName = lazyregexp.New(`^(ID_TOKEN|(VAULT|BAO)_(TOKEN|ID_TOKEN|CLIENT_CERT|CLIENT_KEY))$`)

@@ -21,7 +21,7 @@ type Stored struct {
 	Name string    `json:"name"`
 	Size int64     `json:"size"`
 	Time time.Time `json:"time"`           // everything that was written before is in it
-	Node string    `json:"node,omitempty"` // that made it; nodes up to 0.9.0 do not say
+	Node string    `json:"node,omitempty"` // that made it
 }
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
