@@ -104,7 +104,7 @@ func TestHTTP(t *testing.T) {
 		{"stage without a value", agent, "POST", "/v1/secrets/raw:rotateStage", `{"generation":1}`, 400, "INVALID_ARGUMENT"},
 		{"stage without a generation", agent, "POST", "/v1/secrets/raw:rotateStage", `{"value":"x"}`, 400, "INVALID_ARGUMENT"},
 		{"stage with too long a label", agent, "POST", "/v1/secrets/raw:rotateStage", `{"generation":1,"value":"x","metadata":{"a":"` + long + `"}}`, 400, "metadata"},
-		{"a commit takes no grace", agent, "POST", "/v1/secrets/raw:rotateCommit", `{"generation":1,"version":2,"grace":"1d"}`, 400, "grace"},
+		{"a commit takes no grace", agent, "POST", "/v1/secrets/raw:rotateCommit", `{"generation":1,"version":2,"grace":"1d"}`, 400, "unknown field"},
 		{"a level that the cluster has", agent, "POST", "/v1/cluster/level:require", `{"level":1}`, 200, "{}"},
 		{"a level that it lacks", agent, "POST", "/v1/cluster/level:require", `{"level":1000}`, 412, "upgrade n1"},
 		{"no upgrade to finish", operator, "POST", "/v1/cluster/upgrade:finish", "", 200, `"previous_level"`},

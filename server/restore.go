@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,11 +26,6 @@ import (
 // Restore fills this node's data directory from a backup. The node is then the only voter of a new epoch, as after `hexrd
 // recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
 // Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
-func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener) (b Backup, err error) {
-	return BackupSource{Reader: in, Opener: opener}.Restore(ctx, c)
-}
-
-// Restore is [Restore] with progress reports.
 func (from BackupSource) Restore(ctx context.Context, c Config) (b Backup, err error) {
 	err = fillDataDir(ctx, c, func(identity *nodeIdentity) (err error) {
 		b, err = restore(ctx, c, identity, from)

@@ -80,7 +80,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	if err := op.Init(ctx, &hexrv1.InitRequest{}); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "run it again") { // a conflict would mean that there is a cluster
 		t.Errorf("a cluster begins on half of a backup: %v", err)
 	}
-	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup[:len(backup)-1]), opener); err == nil {
+	if _, err := (server.BackupSource{Reader: bytes.NewReader(backup[:len(backup)-1]), Opener: opener}).Restore(ctx, *cfg); err == nil {
 		t.Error("half of a backup is restored")
 	}
 	if _, err := os.Stat(half); !errors.Is(err, os.ErrNotExist) {
@@ -89,11 +89,11 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	waits("hexrd init")
 	beside := *cfg
 	beside.Join = []string{cfg.Bind, u.Addr()}
-	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "is running at "+u.Addr()) {
+	if _, err := (server.BackupSource{Reader: bytes.NewReader(backup), Opener: opener}).Restore(ctx, beside); err == nil || !strings.Contains(err.Error(), "is running at "+u.Addr()) {
 		t.Fatalf("a backup overrides a node that survived: %v", err)
 	}
 	beside.Identity, beside.Join = testcluster.NewAuthority(t).Files(t.TempDir(), "/hexr/node/r1", time.Hour), []string{u.Addr()}
-	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "trust bundles") {
+	if _, err := (server.BackupSource{Reader: bytes.NewReader(backup), Opener: opener}).Restore(ctx, beside); err == nil || !strings.Contains(err.Error(), "trust bundles") {
 		t.Fatalf("with a new CA, a backup overrides a node that survived: %v", err)
 	}
 	if st, err := u.Client("/hexr/operator/ann", "n1").Status(ctx); err != nil || st.GetWarning() != "" {
@@ -101,7 +101,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	}
 	beside = *cfg
 	beside.Join = []string{cfg.Bind, lateAddress(t, cfg.Bind)}
-	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err != nil {
+	if _, err := (server.BackupSource{Reader: bytes.NewReader(backup), Opener: opener}).Restore(ctx, beside); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-opened; err != nil {
@@ -114,7 +114,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	if st, err := op.Status(ctx); err != nil || st.GetEpoch() == "" {
 		t.Errorf("the restored cluster's backups have the names of the first one's: %v", err)
 	}
-	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if _, err := (server.BackupSource{Reader: bytes.NewReader(backup), Opener: opener}).Restore(ctx, *cfg); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("a backup over a cluster: %v", err)
 	}
 }
@@ -163,7 +163,7 @@ func stallRestore(t *testing.T, cfg server.Config) (fail func()) {
 	backup, download := io.Pipe()
 	restored := make(chan error, 1)
 	go func() {
-		_, err := server.Restore(t.Context(), cfg, backup, keyring.Opener{})
+		_, err := server.BackupSource{Reader: backup}.Restore(t.Context(), cfg)
 		restored <- errors.Join(err, backup.Close())
 	}()
 	if _, err := download.Write([]byte{0}); err != nil {

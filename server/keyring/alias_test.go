@@ -99,7 +99,8 @@ func TestMovedAliasLocksNothingOut(t *testing.T) {
 	if _, err := file.Open(t.Context(), alias); err != nil || log.String() != "" {
 		t.Errorf("unsealing with the same configuration: %v\n%s", err, log.String())
 	}
-	if _, err := server.VerifyBackup(t.Context(), t.TempDir(), bytes.NewReader(backup), keyring.Opener{Unsealers: alias}); err != nil {
+	from := server.BackupSource{Reader: bytes.NewReader(backup), Opener: keyring.Opener{Unsealers: alias}}
+	if _, err := from.Verify(t.Context(), t.TempDir()); err != nil {
 		t.Error(err)
 	}
 	lists(change("add"), "awskms:"+awsKey, "awskms:"+awsNextKey)

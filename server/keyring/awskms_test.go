@@ -64,7 +64,8 @@ func TestBackupOpensWithKMS(t *testing.T) {
 		t.Fatal(err)
 	}
 	verify := func(unsealer string) error {
-		_, err := server.VerifyBackup(t.Context(), t.TempDir(), bytes.NewReader(data), keyring.Opener{Unsealers: []string{unsealer}})
+		from := server.BackupSource{Reader: bytes.NewReader(data), Opener: keyring.Opener{Unsealers: []string{unsealer}}}
+		_, err := from.Verify(t.Context(), t.TempDir())
 		return err
 	}
 	if err := verify("awskms:" + awsKey); err != nil {
@@ -100,7 +101,8 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 	defer func() { _ = b.Close() }()
 	cfg := c.Add("r1", withKMS)
 	cfg.Join = nil // as in a drill, since the first cluster still runs
-	if _, err := server.Restore(t.Context(), *cfg, b, keyring.Opener{Unsealers: []string{"awskms:" + awsKey}}); err != nil {
+	from := server.BackupSource{Reader: b, Opener: keyring.Opener{Unsealers: []string{"awskms:" + awsKey}}}
+	if _, err := from.Restore(t.Context(), *cfg); err != nil {
 		t.Fatal(err)
 	}
 	if kms.meanwhile.Load() != nil {

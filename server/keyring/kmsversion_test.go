@@ -96,7 +96,8 @@ func (n *kmsNode) backUp() (verify func() error) {
 		n.t.Fatal(err)
 	}
 	return func() error {
-		_, err := server.VerifyBackup(n.t.Context(), n.t.TempDir(), bytes.NewReader(data), keyring.Opener{Unsealers: n.Config("n1").Unseal})
+		from := server.BackupSource{Reader: bytes.NewReader(data), Opener: keyring.Opener{Unsealers: n.Config("n1").Unseal}}
+		_, err := from.Verify(n.t.Context(), n.t.TempDir())
 		return err
 	}
 }
