@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // say prints a line. The program chose some of its text, which must not control the terminal.
@@ -51,7 +52,7 @@ func (s *Session) introduce(offered []*proposal) {
 	if slices.ContainsFunc(offered, func(p *proposal) bool { return !p.hidden() }) {
 		s.say("hexrd: plain HTTP and local use are not watched. Do not hide a key that the program also sends to an http:// URL, " +
 			"or signs or verifies with, as for webhooks.")
-		s.say("hexrd: keep a copy of each key, since nothing reveals a hidden one. To undo, store it again with `hexrd put NAME --broker none`")
+		s.say("hexrd: to undo, store the key again with `hexrd put NAME --broker none` (that needs the key: see docs/leaving.md)")
 	}
 }
 
@@ -158,5 +159,5 @@ func quote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'"'"'`) + "'"
+	return shell.Quote(word)
 }
