@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
@@ -90,18 +89,10 @@ func (p project) choose(names, before []string) ([]string, error) {
 		return !slices.Contains(names, name) && (len(names) > 0 || !slices.Contains(before, name) && !hasPlaceholder(p.Services[name].Environment))
 	})
 	if len(chosen) == 0 {
-		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env %s --rewrite -- true` first. "+
-			"If an image copies or mounts .env, or needs only a database, name its service: `hexrd project compose SERVICE`", proxyFlag())
+		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env --rewrite -- true` first. " +
+			"If an image copies or mounts .env, or needs only a database, name its service: `hexrd project compose SERVICE`")
 	}
 	return chosen, nil
-}
-
-// proxyFlag returns the flag for a new project, or the one that keeps an existing project's base URLs as they are.
-func proxyFlag() string {
-	if w, err := caller.LoadWorkplace(); err == nil && len(w.Nearest()) > 0 && !w.Nearest()[0].Implicit {
-		return w.Nearest()[0].ProxyMode().WithProxy().Flag()
-	}
-	return devproject.ProxyOnly.Flag()
 }
 
 func hasPlaceholder(vars map[string]string) bool {
