@@ -36,7 +36,7 @@ func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []strin
 }
 
 // word matches what may be a key inside other text, such as a header or a comment.
-var word = lazyregexp.New(`[\w.:+/-]{8,}=*`)
+var word = lazyregexp.New(`[\w.:+/-]{7,}[\w+/-]=*`)
 
 func wordsIn(text string) []string { return word().FindAllString(text, -1) }
 
