@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -84,15 +85,37 @@ func TestFinishUpgrade(t *testing.T) {
 		raisedTo uint32
 	}{
 		"all are new":           {node: levelZero{members: membersAt(1, 1, 1)}, raisedTo: 1},
-		"two are old":           {levelZero{members: membersAt(1, 0, 0)}, codes.FailedPrecondition, "level 1: upgrade n2, n3, then", 0},
+		"two are old":           {levelZero{members: membersAt(1, 0, 0)}, codes.FailedPrecondition, "level 1: upgrade n2, n3 first", 0},
 		"one does not answer":   {levelZero{members: membersAt(1, 0, -1)}, codes.FailedPrecondition, "upgrade n2 and start or remove n3", 0},
-		"another one is newer":  {levelZero{members: membersAt(1, 2, 2)}, codes.FailedPrecondition, "level 2: upgrade n1, then", 0},
+		"another one is newer":  {levelZero{members: membersAt(1, 2, 2)}, codes.FailedPrecondition, "level 2: upgrade n1 first", 0},
 		"it is done":            {node: levelZero{members: &hexrv1.MembersResponse{Level: 1, Members: membersAt(1, 1, -1).GetMembers()}}},
 		"the caller is blocked": {levelZero{members: membersAt(1), blocked: []string{operatorID}}, codes.PermissionDenied, "blocked", 0},
 	} {
 		_, err := hexrv1.NewClusterClient(c.node.serve(t, operatorID, false)).FinishUpgrade(t.Context(), &hexrv1.FinishUpgradeRequest{})
 		if got := c.node.raisedTo(); status.Code(err) != c.code || !strings.Contains(status.Convert(err).Message(), c.message) || got != c.raisedTo {
 			t.Errorf("%s: %v, and a raise to %d", name, err, got)
+		}
+	}
+}
+
+func TestPrepareRaise(t *testing.T) {
+	for name, c := range map[string]struct {
+		members  *hexrv1.MembersResponse
+		message  string // empty: no error
+		raisesTo uint32
+	}{
+		"all support it":      {membersAt(3, 3, 3), "", 3},
+		"all support more":    {membersAt(4, 4, 4), "", 3},
+		"one is old":          {membersAt(3, 2, 3), "upgrade n2", 0},
+		"one does not answer": {membersAt(3, 3, -1), "start or remove n3", 0},
+		"this node lags":      {&hexrv1.MembersResponse{Level: 3}, "", 0},
+	} {
+		node := &levelZero{members: c.members}
+		s := newServer(t, Peer{}, node)
+		s.calls.replica.cluster = node
+		raise, err := s.PrepareRaise(t.Context(), 3)
+		if (err == nil) != (c.message == "") || !strings.Contains(fmt.Sprint(err), c.message) || raise.GetRaiseLevel().GetLevel() != c.raisesTo {
+			t.Errorf("%s: %v, and the access %v", name, err, raise)
 		}
 	}
 }

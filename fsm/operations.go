@@ -24,7 +24,7 @@ var (
 	writers      = []Class{ClassAgent, ClassProvisioner}
 	listers      = []Class{ClassAgent, ClassProvisioner, ClassOperator}
 	operators    = []Class{ClassOperator}
-	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key; only a dev cluster's nodes raise the level
+	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key; either may raise the level
 	auditors     = []Class{ClassOperator, ClassAuditor}
 	backupTakers = []Class{ClassOperator, ClassBackup}
 	nodes        = []Class{ClassNode}
