@@ -340,8 +340,8 @@ jepsen-availability: ## Hold one or two faults for 45 s, in the regular or some 
 	$(JEPSEN) -out jepsen-out/availability -availability '$(or $(CASES),*)' $(FLAGS)
 
 .PHONY: jepsen-upgrade
-jepsen-upgrade: ## Run real nodes under faults while they are upgraded from the commit FROM
-	rm -rf $(TOOLS)/old && mkdir -p $(TOOLS)/old && git archive $(FROM) | tar x -C $(TOOLS)/old
+jepsen-upgrade: ## Run real nodes under faults while they are upgraded from the last release, or from a later commit FROM
+	rm -rf $(TOOLS)/old && mkdir -p $(TOOLS)/old && git archive $(or $(FROM),$(LAST_RELEASE)) | tar x -C $(TOOLS)/old
 	cd $(TOOLS)/old && $(GO) build -tags hexrdfault -o $(TOOLS)/hexrd-old ./cmd/hexrd
 	rm -rf $(TOOLS)/old
 	$(JEPSEN) -out jepsen-out/upgrade -old $(TOOLS)/hexrd-old -time $(TIME) $(FLAGS)

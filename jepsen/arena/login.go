@@ -14,14 +14,8 @@ import (
 // LoginAgent is the agent that callers who log in are mapped to.
 const LoginAgent = "/agent/acme/login/main"
 
-// ErrNoLogin means that the cluster starts on an earlier binary, which may not have logins.
-var ErrNoLogin = errors.New("an upgrade run has no OIDC issuer")
-
 // AddIssuer registers an OIDC issuer, and returns the identity of a client that logs in as LoginAgent.
 func (c *Cluster) AddIssuer(ctx context.Context) (client.Config, error) {
-	if c.cfg.Old != "" {
-		return client.Config{}, ErrNoLogin
-	}
 	issuer := oidctest.New("https://issuer.invalid", "hexrd://"+TrustDomain)
 	token := issuer.Token(oidctest.ServiceAccount("acme", "login"), oidctest.Claims{"exp": time.Now().Add(24 * time.Hour).Unix()})
 	id := client.Config{TokenFile: filepath.Join(c.cfg.Dir, "oidc-token"), BundleFile: c.authority.bundleFile()}

@@ -14,8 +14,8 @@ var alarming = regexp.MustCompile(`panic|goroutine \d+ \[|fatal error|state has 
 var running = regexp.MustCompile(`^goroutine \d+ \[running\]:$`)
 
 // crashStop matches the panic with which a node ends when Pebble can't write its manifest. Pebble does not allow that
-// callback to return. A stack trace follows. Nodes of 0.1.0 use the second wording.
-var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database (reported a failure; check|reports a failure: look at) the disk$`)
+// callback to return. A stack trace follows.
+var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database reported a failure; check the disk$`)
 
 // Logs looks for alarming lines in the nodes' logs. With diskFaults it allows the crashStop panic.
 func Logs(files map[string]string, diskFaults bool) Result {

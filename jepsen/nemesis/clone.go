@@ -5,21 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/jepsen/arena"
 )
 
-// fencingLevel is the feature level from which a move fences the earlier copy.
-const fencingLevel = 3
-
 // clonedRunning starts a copy of a node that keeps running. The copy must exit.
 func clonedRunning(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
-	if slices.ContainsFunc(t.Cluster.Members(), (*arena.Node).Outdated) {
-		return "left out: an earlier version may not notice a clone", nil
-	}
 	n := some(t, r, 1)[0]
 	clone, err := n.Clone(ctx)
 	if err != nil {
@@ -35,9 +28,6 @@ func clonedRunning(ctx context.Context, t *Target, r *rand.Rand) (string, error)
 // clonedPaused lets a copy take the seat of a paused node, and serve with half of the other nodes. Then those die, and the original
 // resumes with the other half. It must exit, because that majority lacks the latest writes.
 func clonedPaused(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
-	if level, err := featureLevel(ctx, t); err != nil || level < fencingLevel {
-		return "left out: the cluster's feature level has no fence", err
-	}
 	nodes := some(t, r, len(t.Cluster.Members()))
 	original, behind, ahead := nodes[0], nodes[1:(len(nodes)+1)/2], nodes[(len(nodes)+1)/2:]
 	detail := original.ID + ", which resumes with " + names(behind)
@@ -80,14 +70,4 @@ func exits(ctx context.Context, n *arena.Node, what string) error {
 		}
 	}
 	return nil
-}
-
-func featureLevel(ctx context.Context, t *Target) (uint32, error) {
-	op, err := t.Cluster.Operator(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = op.Close() }()
-	status, err := op.Status(ctx)
-	return status.GetLevel(), err
 }

@@ -209,9 +209,6 @@ func refuses(ctx context.Context, t *Target, n *arena.Node, content, advice stri
 // lostQuorum drops all disks but the leader's, and recovers the cluster from that one.
 func lostQuorum(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	survivor := leaderOr(ctx, t, r)
-	if survivor.Outdated() {
-		return "left out: an earlier version may not recover", nil
-	}
 	if err := t.Cluster.LoseQuorum(ctx, survivor); err != nil {
 		return survivor.ID, fmt.Errorf("%w: one disk does not bring the cluster back: %w", ErrViolation, err)
 	}
@@ -220,9 +217,6 @@ func lostQuorum(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 
 // restored drops all nodes, and restores the cluster from a backup.
 func restored(ctx context.Context, t *Target, _ *rand.Rand) (string, error) {
-	if slices.ContainsFunc(t.Cluster.Members(), (*arena.Node).Outdated) {
-		return "left out: an earlier version may make no backups", nil
-	}
 	if err := t.Cluster.Restore(ctx); err != nil {
 		return "", fmt.Errorf("%w: a backup of a healthy cluster does not bring it back: %w", ErrViolation, err)
 	}

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
@@ -25,10 +24,6 @@ func (l *Load) addCap(ctx context.Context, broker, provisioner *Session, roles [
 		return err
 	}
 	_, err = c.SetLimit(ctx, key.path, client.LimitOptions{Scope: brokeredScope, Requests: new(uint64(history.CapPerSecond)), Per: "second"})
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Reason == "UPGRADE_NEEDED" {
-		l.Left = append(l.Left, "workload cap: "+err.Error())
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -28,12 +28,11 @@ func (w jobs) Run(ctx context.Context, worker int, r *rand.Rand) {
 // addLogin adds callers who log in. Two keep their clients for the whole run, so their final reads show that a revoked
 // login recovers.
 func (l *Load) addLogin(ctx context.Context, s *Session) (err error) {
-	if s.identity, err = l.Cluster.AddIssuer(ctx); errors.Is(err, arena.ErrNoLogin) {
-		l.Left = append(l.Left, "workload login: "+err.Error())
-		return nil
+	if s.identity, err = l.Cluster.AddIssuer(ctx); err != nil {
+		return err
 	}
 	register := &Register{Session: s, Cluster: l.Cluster, Pause: 60 * time.Millisecond, prefix: "login-"}
 	l.employ(register, 2)
 	l.employ(jobs{register}, 1)
-	return err
+	return nil
 }
