@@ -43,8 +43,7 @@ func TestAuditIndexInTurns(t *testing.T) {
 		t.Fatalf("this version's runs were scanned: %v", err)
 	}
 	for _, program := range []string{released(t), current(t), released(t), current(t)} {
-		n1.Stop()
-		n1.start(program)
+		n1.restart(program)
 		h.write(turnRows)
 		h.checkQueries(n1)
 	}

@@ -20,12 +20,12 @@ type contents struct {
 	rows    [][]byte          // of the audit
 }
 
-// read lists metadata with the released command line, which ignores the fields that were added since.
+// read lists metadata with the last release's command line, which ignores the fields that were added since.
 func (c cluster) read(tenant string) contents {
 	c.t.Helper()
 	answers := map[string]string{}
 	ask := func(id string, args ...string) string {
-		out := c.run(released(c.t), id, append(args, "-o", "json")...)
+		out := c.run(lastRelease(c.t), id, append(args, "-o", "json")...)
 		answers[id+": "+strings.Join(args, " ")] = out
 		return out
 	}

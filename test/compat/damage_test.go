@@ -12,11 +12,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestBadBlockOfAReleasedLeader: releases up to 0.8.0 send a snapshot without checking all of its blocks, and never scrub.
-// Later ones find the bad block, and send the snapshot all the same.
+// TestBadBlockOfAReleasedLeader checks that a current follower repairs the snapshot of a leader whose store has a bad block.
 func TestBadBlockOfAReleasedLeader(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	leader := nodes[0]
 	leader.Stop()
 	testcluster.DamageStore(t, filepath.Join(leader.dir, "data"), testcluster.InColdFilter)
@@ -46,7 +45,7 @@ func TestBadBlockOfAReleasedLeader(t *testing.T) {
 // TestReleasedClientsLeaveADamagedNode: a list that meets a bad block on n1 must succeed on n2.
 func TestReleasedClientsLeaveADamagedNode(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 2)
+	c, nodes := startCluster(t, released(t), 2)
 	damaged, bot := nodes[0], agent("acme", "bot/main")
 	_, err := c.client(bot).Put(t.Context(), "listed", []byte("v"), client.PutOptions{})
 	check(t, err)

@@ -16,21 +16,20 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestDataDirectory kills a released node, so that today's binary reads its snapshot and store, and replays its log.
-func TestDataDirectory(t *testing.T) {
+// TestStoredDataDirectory kills a released node, so that today's binary reads its snapshot and store, and replays its log.
+func TestStoredDataDirectory(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	c.fill("acme")
 	before := c.read("acme")
 	nodes[0].awaitSnapshot(nil)
 	nodes[0].kill()
 
 	nodes[0].start(current(t))
-	c.compare("acme", before)
-	c.resume("acme")
+	c.wantUpgraded("acme", before)
 }
 
-func TestDevDirectory(t *testing.T) {
+func TestStoredDevDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "dev")
 	c, supervisor := startDev(t, released(t), dir)
@@ -39,14 +38,16 @@ func TestDevDirectory(t *testing.T) {
 	supervisor.Stop()
 
 	c, _ = startDev(t, current(t), dir)
-	c.compare("acme", before)
-	c.resume("acme")
+	c.wantUpgraded("acme", before)
+}
 
-	// A dev cluster raises its own feature level when a call needs it.
-	c.put(c.client(rotator), "key", 1, client.PutOptions{})
-	check(t, c.rotateWithLabels())
-	c.wantKey(2, newLabels)
-	c.rollBackReleasedVersions("acme")
+// wantUpgraded checks that today's nodes have migrated what fill stored, that all of it is there, and that it can still change.
+func (c cluster) wantUpgraded(tenant string, before contents) {
+	c.t.Helper()
+	c.awaitMigration(releasedLevel(c.t))
+	c.compare(tenant, before)
+	c.resume(tenant)
+	c.rollBackReleasedVersions(tenant)
 }
 
 func startDev(t *testing.T, program, dir string) (cluster, process) {
@@ -69,9 +70,9 @@ func startDev(t *testing.T, program, dir string) (cluster, process) {
 	return cluster{t, client.SplitAddrs(env(operator, client.AddrEnv)), socket, nodes[0].Admin}, supervisor
 }
 
-func TestBackup(t *testing.T) {
+func TestStoredBackup(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	c.fill("acme")
 	shares := writeFile(t, c.run(released(t), operator, "recovery", "create", "--admin-socket", nodes[0].adminSocket()))
 	before := c.read("acme")
@@ -79,23 +80,22 @@ func TestBackup(t *testing.T) {
 	c.run(released(t), operator, "backup", "create", "--to", backup)
 	nodes[0].Stop()
 
-	sameReport(t, "backup", "verify", backup, "--shares", shares)
+	sameReport(t, released(t), "backup", "verify", backup, "--shares", shares)
 	restored := newNode(t, nodes[0].ca, "r1")
 	run(t, restored.env, current(t), append([]string{"restore", backup, "--shares", shares}, restored.flags()...)...)
 	restored.start(current(t))
 	c = clusterOf(restored)
-	c.compare("acme", before)
-	c.resume("acme")
+	c.wantUpgraded("acme", before)
 
-	// The restored cluster keeps its level, so the released binary can read its backups.
+	// Until an operator finishes the upgrade, the last release can read the restored cluster's backups.
 	c.run(current(t), operator, "backup", "create", "--to", backup+"-2")
-	sameReport(t, "backup", "verify", backup+"-2", "--shares", shares)
+	sameReport(t, lastRelease(t), "backup", "verify", backup+"-2", "--shares", shares)
 }
 
-// TestAuditArchive verifies, queries and continues an archive with rows in clear, and one with rows sealed for a reader.
-func TestAuditArchive(t *testing.T) {
+// TestStoredAuditArchive verifies, queries and continues an archive with rows in clear, and one with rows sealed for a reader.
+func TestStoredAuditArchive(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	c.fill("acme")
 	c.read("acme") // enough rows for a full tile
 	reader, err := age.GenerateX25519Identity()
@@ -107,24 +107,24 @@ func TestAuditArchive(t *testing.T) {
 		{[]string{"--to", plain}, []string{"--archive", plain, "--log-key", key}},
 		{[]string{"--to", sealed, "--reader", reader.Recipient().String()}, []string{"--archive", sealed, "--log-key", key, "--identity", writeFile(t, reader.String())}},
 	}
-	archiveWith := func(program string) {
+	archiveWith := func(program, earlier string) {
 		for _, a := range archives {
 			size := decode[struct{ Rows int }](t, c.run(program, auditor, append([]string{"audit", "archive", "-o", "json"}, a.write...)...)).Rows
-			sameReport(t, append([]string{"audit", "verify", "--checkpoint", checkpoint}, a.read...)...)
-			archived := sameReport(t, append([]string{"audit", "query"}, a.read...)...)
-			live := slices.Collect(strings.Lines(c.run(released(t), auditor, "audit", "query", "-o", "json")))
+			sameReport(t, earlier, append([]string{"audit", "verify", "--checkpoint", checkpoint}, a.read...)...)
+			archived := sameReport(t, earlier, append([]string{"audit", "query"}, a.read...)...)
+			live := slices.Collect(strings.Lines(c.run(earlier, auditor, "audit", "query", "-o", "json")))
 			if len(archived) != size || len(live) < size || !slices.Equal(archived, live[:size]) {
 				t.Fatalf("the archive has %d rows, want the first %d of the cluster's %d", len(archived), size, len(live))
 			}
 			t.Logf("compared %d audit rows", size)
 		}
 	}
-	archiveWith(released(t))
-	nodes[0].Stop()
+	archiveWith(released(t), released(t))
 
-	nodes[0].start(current(t))
+	nodes[0].restart(current(t))
+	c.awaitMigration(releasedLevel(t))
 	c.resume("acme")
-	archiveWith(current(t))
+	archiveWith(current(t), lastRelease(t))
 	for _, a := range archives {
 		if run(t, nil, current(t), append([]string{"audit", "query", "-o", "json", "--path", "canary/block", "--operation", "get"}, a.read...)...) == "" {
 			t.Error("the archive lacks what happened after the upgrade")
@@ -132,14 +132,14 @@ func TestAuditArchive(t *testing.T) {
 	}
 }
 
-// sameReport runs a command that needs no cluster with both binaries. Today's must print every JSON field that the
-// released one prints. It returns the released one's lines.
-func sameReport(t *testing.T, args ...string) []string {
+// sameReport runs a command that needs no cluster with an earlier binary and with today's. Today's must print every JSON field
+// that the earlier one prints. It returns the earlier one's lines.
+func sameReport(t *testing.T, earlier string, args ...string) []string {
 	t.Helper()
 	lines := func(program string) []string {
 		return slices.Collect(strings.Lines(run(t, nil, program, append(args, "-o", "json")...)))
 	}
-	before, now := lines(released(t)), lines(current(t))
+	before, now := lines(earlier), lines(current(t))
 	if len(before) == 0 || len(now) != len(before) {
 		t.Fatalf("%v printed %d lines, and now prints %d", args, len(before), len(now))
 	}

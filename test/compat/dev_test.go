@@ -9,12 +9,22 @@ import (
 	"testing"
 )
 
+// laptop returns a function that runs a shell script in a project's directory, and returns all its output. In the script, $old is
+// the released binary and $new is today's. All scripts share one home directory and one dev cluster.
+func laptop(t *testing.T) (sh func(script string) string) {
+	home := t.TempDir()
+	check(t, os.Mkdir(filepath.Join(home, "shop"), 0o700))
+	env := []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}
+	return func(script string) string {
+		t.Helper()
+		return run(t, env, "sh", "-ec", "exec 2>&1; cd ~/shop; "+script)
+	}
+}
+
 // TestDevClusterAfterAnUpgrade backs up a dev cluster that the released binary runs, and follows the notice about its age.
 func TestDevClusterAfterAnUpgrade(t *testing.T) {
-	home := t.TempDir()
-	sh := func(script string) string {
-		return run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", "exec 2>&1; cd; "+script)
-	}
+	t.Parallel()
+	sh := laptop(t)
 	const read = `"$new" run --as dev/shop printenv DB`
 	sh(`echo DB=value >vars; "$old" run --as dev/shop --import vars true`)
 	defer sh(`"$new" dev stop`)
@@ -35,41 +45,49 @@ func TestDevClusterAfterAnUpgrade(t *testing.T) {
 	}
 }
 
-// TestLastingFrontAfterAnUpgrade follows the advice for a dev cluster that has no lasting fronts.
+// TestLastingFrontAfterAnUpgrade asks a dev cluster that the released binary still runs for a project's variables.
 func TestLastingFrontAfterAnUpgrade(t *testing.T) {
-	home := t.TempDir()
-	out := run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", `
-		exec 2>&1; mkdir ~/shop; cd ~/shop
-		hexrd() { "$new" "$@"; }
-		trap 'hexrd dev stop' EXIT
-		echo DB=value >.env
-		"$old" run --as dev/shop --import .env true
-		hexrd run --as dev/shop --import .env true
-		hexrd project env 2>said || eval "$(grep 'did not open' said | cut -d'`+"`"+`' -f2)"
-		. "$(hexrd project env)"; echo "DB is $DB"`)
+	t.Parallel()
+	sh := laptop(t)
+	sh(`echo DB=value >.env; "$old" run --as dev/shop --import .env true`)
+	defer sh(`"$new" dev stop`)
+	out := sh(`"$new" run --import .env --rewrite=false true; . "$("$new" project env)"; echo "DB is $DB"`)
 	if !strings.Contains(out, "DB is value") {
 		t.Errorf("the file lacks the variable: %s", out)
 	}
 }
 
-// TestReleasedDevBackupRestores also checks that the replaced cluster's front does not open the restored one.
-func TestReleasedDevBackupRestores(t *testing.T) {
-	home := t.TempDir()
-	out := run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", `
-		exec 2>&1; mkdir ~/shop; cd ~/shop
-		"$old" dev --help | grep -qw backup || exit 0
-		trap '"$new" dev stop' EXIT
-		echo OPENAI_API_KEY=sk-real-1234567890 >.env
-		"$old" run --as dev/shop --import .env true
+// TestStoredProject runs a project that the release imported, after its .env is gone.
+func TestStoredProject(t *testing.T) {
+	t.Parallel()
+	sh := laptop(t)
+	sh(`echo DB=value >.env; "$old" run --as dev/shop --import .env true; rm .env; "$old" dev stop`)
+	defer sh(`"$new" dev stop`)
+	read := `"$new" run printenv DB`
+	if releasedLevel(t) == 0 { // 0.1.0 remembers no projects
+		read = `"$new" run --as dev/shop printenv DB`
+	}
+	if out := sh(read); !strings.HasSuffix(out, "value\n") {
+		t.Errorf("the project lacks its secret: %s", out)
+	}
+}
+
+// TestStoredDevBackup also checks that the replaced cluster's front does not open the restored one.
+func TestStoredDevBackup(t *testing.T) {
+	t.Parallel()
+	if releasedLevel(t) < 2 {
+		t.Skip("releases before 0.3.0 have no dev backups")
+	}
+	sh := laptop(t)
+	sh(`echo OPENAI_API_KEY=sk-real-1234567890 >.env; "$old" run --as dev/shop --import .env true`)
+	defer sh(`"$new" dev stop`)
+	out := sh(`
 		echo pw | "$old" dev backup file
 		"$old" dev stop
 		front=$("$new" project env)
 		echo pw | "$new" dev restore file --replace
 		test ! -e "$front"
-		"$new" run --import .env true`)
-	if out == "" {
-		t.Skip("that release has no dev backups")
-	}
+		"$new" run --import .env --rewrite=false true`)
 	if !strings.Contains(out, "1 unchanged") {
 		t.Errorf("the restored cluster does not know the key: %s", out)
 	}

@@ -4,7 +4,6 @@ package compat
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm"
@@ -14,7 +13,7 @@ import (
 // TestNodesJoinAcrossVersions: under load, a current node joins a released leader, and a released node joins a current leader.
 func TestNodesJoinAcrossVersions(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	joinAndLead(c, nodes, current(t), released(t))
 }
 
@@ -23,13 +22,8 @@ func TestReleasedNodeJoinsANewCluster(t *testing.T) {
 	if releasedLevel(t) < int(fsm.MaxLevel()) {
 		t.Skip("a new cluster has a feature level that this release lacks")
 	}
-	first := newNode(t, testcluster.NewAuthority(t), "n1")
-	first.launch(current(t))
-	first.await("n1 to listen", func() bool { return strings.Contains(first.output(), "hexrd init") })
-	c := clusterOf(first)
-	c.run(current(t), operator, "init", "--addr", first.addr)
-	first.await("n1 to be ready", first.ready)
-	joinAndLead(c, []*node{first}, released(t))
+	c, nodes := startCluster(t, current(t), 1)
+	joinAndLead(c, nodes, released(t))
 }
 
 // joinAndLead adds a node for each program under load, and makes it the leader before the next one joins.

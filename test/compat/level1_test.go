@@ -29,6 +29,23 @@ func issuerOf(tenant string) oidctest.Issuer {
 	return oidctest.Issuer{URL: "https://oidc.example/" + tenant, Audience: "hexrd://" + testcluster.Domain.Name(), Key: issuerKey}
 }
 
+// putLevel1 stores a Vault object, a database password and an OAuth grant for an agent.
+func (c cluster) putLevel1(tenant, name string) {
+	ci, scope := c.client(provisioner(tenant)), domain+agent(tenant, name+"/*")
+	put := func(path, value string, o client.PutOptions) {
+		o.Scope = scope
+		c.succeeds()(ci.Put(c.t.Context(), path, []byte(value), o))
+	}
+	put("object", `{"user":"bot"}`, client.PutOptions{Object: true})
+	put("database", "a-password", client.PutOptions{Binding: &hexrv1.Binding{
+		Targets: []*hexrv1.Target{{Host: "db.example", Place: hexrv1.Place_POSTGRES, Name: "bot", Database: "app"}},
+	}})
+	put("grant", `{"refresh_token":"a-refresh-token"}`, client.PutOptions{Binding: &hexrv1.Binding{
+		Targets:  []*hexrv1.Target{{Host: "api.example", Place: hexrv1.Place_BEARER}},
+		Exchange: &hexrv1.Exchange{Kind: hexrv1.Exchange_REFRESH_TOKEN, Url: "https://id.example/token", ClientId: "id"},
+	}})
+}
+
 // fillLevel1 stores an OIDC issuer, Vault objects, a database password and a renewed OAuth grant.
 func (c cluster) fillLevel1(tenant string) {
 	t, ok, op, issuer := c.t, c.succeeds(), c.client(operator), issuerOf(tenant)
@@ -36,9 +53,7 @@ func (c cluster) fillLevel1(tenant string) {
 		"--jwks", writeFile(t, string(issuer.JWKS())), "--admin-socket", c.admin)
 	ok(op.AddIdentity(t.Context(), &hexrv1.IdentityRule{Id: domain + "/oidc/" + tenant + "/ns/prod/sa/{agent}", Class: "agent", Tenant: tenant}))
 
-	for _, p := range level1Puts {
-		check(t, c.putInto(tenant, "app", p))
-	}
+	c.putLevel1(tenant, "app")
 	c.renewGrant(tenant, "second")
 
 	ok(op.SetSetting(t.Context(), "vault_api", "true"))

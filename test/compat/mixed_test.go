@@ -15,7 +15,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -36,23 +35,20 @@ func TestMixedPrograms(t *testing.T) {
 	var agents sync.WaitGroup
 	defer agents.Wait()
 	for _, upgraded := range []bool{false, true} {
-		c, nodes := startReleased(t, 1)
-		level := releasedLevel(t)
+		c, nodes := startCluster(t, released(t), 1)
 		if upgraded {
-			level = int(fsm.MaxLevel())
-			nodes[0].Stop()
-			nodes[0].start(current(t))
-			check(t, c.finishUpgrade())
+			nodes[0].restart(current(t))
+			c.finishUpgrade()
 		}
 		for b, broker := range programs {
 			socket := c.startBroker(broker, upstream)
 			for f, front := range programs {
 				for s, tree := range trees {
 					name := fmt.Sprintf("bot-%d%d%d", b, f, s)
-					requests := c.provision(name, level)
+					requests := c.provision(name)
 					env := []string{
 						client.AddrEnv + "=" + c.addrs[0], client.SocketEnv + "=" + nodes[0].ca.Socket(agent("acme", name+"/main"), tokenLife),
-						"HEXR_BROKER=" + socket, "PYTHONPATH=" + filepath.Join(tree, "sdk/python/src"), fmt.Sprint("LEVEL=", level),
+						"HEXR_BROKER=" + socket, "PYTHONPATH=" + filepath.Join(tree, "sdk/python/src"),
 					}
 					args := append([]string{"run", "--env", "PLAIN=plain", "--", variable(t, "HEXRD_PYTHON"), "testdata/agent.py"}, requests...)
 					agents.Go(func() {
@@ -69,34 +65,23 @@ func TestMixedPrograms(t *testing.T) {
 	}
 }
 
-// provision stores an agent's secrets, and returns the arguments of agent.py. From level 2, the values come from rollbacks,
-// and the client secret from a replacement.
-func (c cluster) provision(name string, level int) []string {
+// provision stores an agent's secrets, and returns the arguments of agent.py. The values come from rollbacks, and the client
+// secret from a replacement.
+func (c cluster) provision(name string) []string {
 	ctx, ok, ci, scope := c.t.Context(), c.succeeds(), c.client(provisioner("acme")), domain+agent("acme", name+"/*")
 	ok(ci.Put(ctx, "plain", []byte("right"), client.PutOptions{Scope: scope}))
 	c.run(current(c.t), provisioner("acme"), "put", "OPENAI_API_KEY", "--broker", "openai", "--scope", scope, "--file", writeFile(c.t, apiKey))
-	if level >= 2 {
-		for _, path := range []string{"plain", "OPENAI_API_KEY"} {
-			ok(ci.Put(ctx, path, []byte("sk-wrong-0123456789"), client.PutOptions{Scope: scope}))
-			ok(ci.Rollback(ctx, path, client.RollbackOptions{Scope: scope}))
-		}
+	for _, path := range []string{"plain", "OPENAI_API_KEY"} {
+		ok(ci.Put(ctx, path, []byte("sk-wrong-0123456789"), client.PutOptions{Scope: scope}))
+		ok(ci.Rollback(ctx, path, client.RollbackOptions{Scope: scope}))
 	}
-	requests := []string{"/stream", "hexr~OPENAI_API_KEY"}
-	if releasedLevel(c.t) == 0 {
-		return requests
-	}
-	stored := clientSecret
-	if level >= 2 {
-		stored = "an-outdated-secret"
-	}
-	ok(ci.Put(ctx, "grant", fmt.Appendf(nil, `{"refresh_token":"a-refresh-token","client_secret":%q}`, stored), client.PutOptions{Scope: scope, Binding: &hexrv1.Binding{
+	grant := []byte(`{"refresh_token":"a-refresh-token","client_secret":"an-outdated-secret"}`)
+	ok(ci.Put(ctx, "grant", grant, client.PutOptions{Scope: scope, Binding: &hexrv1.Binding{
 		Targets:  []*hexrv1.Target{{Host: "api.openai.com", Place: hexrv1.Place_BEARER}},
 		Exchange: &hexrv1.Exchange{Kind: hexrv1.Exchange_REFRESH_TOKEN, Url: "https://id.example/token", ClientId: "id"},
 	}}))
-	if stored != clientSecret {
-		ok(ci.SetClientSecret(ctx, "grant", scope, client.NewValue([]byte(clientSecret))))
-	}
-	return append(requests, "/me", "hexr~grant")
+	ok(ci.SetClientSecret(ctx, "grant", scope, client.NewValue([]byte(clientSecret))))
+	return []string{"/stream", "hexr~OPENAI_API_KEY", "/me", "hexr~grant"}
 }
 
 // startService serves an API and its token endpoint, and returns the flags that lead a broker there.

@@ -112,6 +112,13 @@ func (n *node) start(program string) {
 	n.await(n.id+" to be ready", n.ready)
 }
 
+// restart stops the node, and starts a binary on its directory.
+func (n *node) restart(program string) {
+	n.t.Helper()
+	n.Stop()
+	n.start(program)
+}
+
 func (n *node) ready() bool { return dev.Healthy(n.t.Context(), n.ca.HTTP(""), n.addr) }
 
 func (n *node) adminSocket() string { return filepath.Join(n.dir, "data", "admin.sock") }
@@ -143,18 +150,18 @@ func (n *node) awaitSnapshot(earlier []string) {
 	})
 }
 
-// startReleased forms a cluster of released nodes with the released command line.
-func startReleased(t *testing.T, size int) (cluster, []*node) {
+// startCluster forms a cluster of a program's nodes, with that program's command line.
+func startCluster(t *testing.T, program string, size int) (cluster, []*node) {
 	t.Helper()
 	first := newNode(t, testcluster.NewAuthority(t), "n1")
-	first.launch(released(t))
+	first.launch(program)
 	first.await("n1 to listen", func() bool { return strings.Contains(first.output(), "hexrd init") })
-	clusterOf(first).run(released(t), operator, "init", "--addr", first.addr)
+	clusterOf(first).run(program, operator, "init", "--addr", first.addr)
 	first.await("n1 to be ready", first.ready)
 	nodes := []*node{first}
 	for len(nodes) < size {
 		n := invite(clusterOf(first), first.ca, fmt.Sprint("n", len(nodes)+1))
-		n.start(released(t))
+		n.start(program)
 		nodes = append(nodes, n)
 	}
 	c := clusterOf(nodes...)
@@ -164,6 +171,24 @@ func startReleased(t *testing.T, size int) (cluster, []*node) {
 		return err == nil && int(members.GetVoters()) == size
 	})
 	return c, nodes
+}
+
+// restartAll stops all nodes before it starts any, so that two versions never meet.
+func restartAll(nodes []*node, program string) {
+	for _, n := range nodes {
+		n.Stop()
+	}
+	startAll(nodes, program)
+}
+
+// startAll launches all nodes before it waits for any, because a node may need a quorum to become ready.
+func startAll(nodes []*node, program string) {
+	for _, n := range nodes {
+		n.launch(program)
+	}
+	for _, n := range nodes {
+		n.await(n.id+" to be ready", n.ready)
+	}
 }
 
 // invite returns a node that joins the cluster when it starts.

@@ -14,12 +14,16 @@ import (
 	"time"
 )
 
-// commandLimit leaves room for `go run` with an empty build cache.
-const commandLimit = 15 * time.Minute
+const commandLimit = 5 * time.Minute
 
+// released is the binary of the release under test. It differs from lastRelease only in the tests of stored data.
 func released(t *testing.T) string     { return variable(t, "HEXRD_RELEASED") }
 func releasedTree(t *testing.T) string { return variable(t, "HEXRD_RELEASED_TREE") }
+func lastRelease(t *testing.T) string  { return variable(t, "HEXRD_LAST_RELEASE") }
 func current(t *testing.T) string      { return variable(t, "HEXRD_BIN") }
+
+// level0Release is the binary of 0.1.0, the only release whose clusters start at feature level 0.
+func level0Release(t *testing.T) string { return variable(t, "HEXRD_LEVEL0_RELEASE") }
 
 // releasedLevel is the highest feature level of the released binary, at which its clusters start.
 func releasedLevel(t *testing.T) int { return decode[int](t, variable(t, "HEXRD_RELEASED_LEVEL")) }

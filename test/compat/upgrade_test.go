@@ -13,7 +13,7 @@ import (
 // TestRollingUpgrade upgrades three released nodes one by one under load, and takes one back on the way.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 3)
+	c, nodes := startCluster(t, released(t), 3)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	load := startLoad(c)
 	// replace keeps a node down until the others have dropped the entries that it lacks, so that it needs the leader's snapshot.
@@ -46,16 +46,14 @@ func TestRollingUpgrade(t *testing.T) {
 
 	t.Log("n1 goes back, on the log, store and snapshot that the new binary wrote, and leads")
 	n1.awaitSnapshot(n1.snapshots())
-	n1.Stop()
-	n1.start(released(t))
+	n1.restart(released(t))
 	c.lead(n1)
 	c.compare("new-leads", before)
 
 	t.Log("all are upgraded, each while it leads")
 	for _, n := range nodes {
 		c.lead(n)
-		n.Stop()
-		n.start(current(t))
+		n.restart(current(t))
 		load.progress()
 		c.auditRows()
 	}

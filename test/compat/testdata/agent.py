@@ -1,4 +1,7 @@
-"""An agent for any release of the SDK, under `hexrd run`. Its arguments are URL paths, each followed by a placeholder."""
+"""An agent for the last release's SDK and today's, under `hexrd run`.
+
+Its arguments are URL paths, each followed by a placeholder.
+"""
 
 import os
 import sys
@@ -17,13 +20,8 @@ with vault.watch(path="own") as changes:
     assert next(iter(changes)).version == version
 vault.rotate("own", lambda: "second")
 assert vault.get("own") == "second"
-if hasattr(vault, "rollback"):
-    try:
-        vault.rollback("own")
-        assert vault.get("own") == "first"
-    except hexr.HexrError as err:
-        if err.reason != "UPGRADE_NEEDED" or int(os.environ["LEVEL"]) >= 2:
-            raise
+vault.rollback("own")
+assert vault.get("own") == "first"
 
 for path, placeholder in zip(sys.argv[1::2], sys.argv[2::2], strict=True):
     request = urllib.request.Request(

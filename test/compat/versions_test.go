@@ -12,10 +12,11 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// TestRollbackToAReleasedPreset replaces keys that the released program stored. Both presets have gained hosts since 0.2.0.
-func TestRollbackToAReleasedPreset(t *testing.T) {
+// TestStoredBindings replaces keys that the released program stored, and rolls them back.
+// Both presets have gained hosts since 0.2.0.
+func TestStoredBindings(t *testing.T) {
 	t.Parallel()
-	c, nodes := startReleased(t, 1)
+	c, nodes := startCluster(t, released(t), 1)
 	put := func(program, value, args string) {
 		c.run(program, provisioner("acme"), append(strings.Fields("put --agent acme/bot "+args), "--file", writeFile(t, value))...)
 	}
@@ -32,9 +33,8 @@ func TestRollbackToAReleasedPreset(t *testing.T) {
 	if releasedLevel(t) >= 2 { // the released node records only a digest
 		put(released(t), "a-mistake", "mistral")
 	}
-	nodes[0].Stop()
-	nodes[0].start(current(t))
-	check(t, c.finishUpgrade())
+	nodes[0].restart(current(t))
+	c.awaitMigration(releasedLevel(t))
 	put(current(t), "a-mistake", "mistral --broker mistral")
 	put(current(t), "xoxb-"+strings.Repeat("0", 40), "slack --broker slack --lead")
 
@@ -47,5 +47,5 @@ func TestRollbackToAReleasedPreset(t *testing.T) {
 			t.Errorf("%s is %q with %v, want the first key with %v", service, used.Value.Reveal(), got, want)
 		}
 	}
-	c.run(released(t), auditor, "audit", "verify")
+	c.run(lastRelease(t), auditor, "audit", "verify")
 }
