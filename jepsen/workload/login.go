@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"time"
 
