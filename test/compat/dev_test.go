@@ -57,18 +57,28 @@ func TestLastingFrontAfterAnUpgrade(t *testing.T) {
 	}
 }
 
-// TestStoredProject runs a project that the release imported, after its .env is gone.
+// TestStoredProject runs a project that the release imported, first without its .env, and then with another import of that file.
 func TestStoredProject(t *testing.T) {
 	t.Parallel()
+	const key = "sk-real-1234567890"
+	const dotenv = "DB=value\nOPENAI_API_KEY=" + key + "\n"
 	sh := laptop(t)
-	sh(`echo DB=value >.env; "$old" run --as dev/shop --import .env true; rm .env; "$old" dev stop`)
+	sh(`printf '` + dotenv + `' >.env; "$old" run --as dev/shop --import .env true; mv .env ~/env; "$old" dev stop`)
 	defer sh(`"$new" dev stop`)
-	read := `"$new" run printenv DB`
-	if releasedLevel(t) == 0 { // 0.1.0 remembers no projects
-		read = `"$new" run --as dev/shop printenv DB`
+	flags, remembered := "", releasedLevel(t) > 0
+	if !remembered { // 0.1.0 remembers no projects
+		flags = "--as dev/shop"
 	}
-	if out := sh(read); !strings.HasSuffix(out, "value\n") {
-		t.Errorf("the project lacks its secret: %s", out)
+	out := sh(`"$new" run ` + flags + ` printenv OPENAI_API_KEY DB`)
+	if !strings.HasSuffix(out, "\nvalue\n") || !strings.Contains(out, "hexr~") || strings.Contains(out, key) {
+		t.Errorf("want a placeholder and the readable secret: %s", out)
+	}
+	if !remembered {
+		return
+	}
+	out = sh(`mv ~/env .env; "$new" run --import .env true; cat .env`)
+	if !strings.Contains(out, "2 unchanged") || !strings.HasSuffix(out, dotenv) {
+		t.Errorf("another import changed the secrets or the file: %s", out)
 	}
 }
 
