@@ -15,6 +15,7 @@ import (
 var commands = map[string]func(ts *testscript.TestScript, negated bool, args []string){
 	"hexrd":      hexrd,
 	"sh":         sh,
+	"terminal":   terminal,
 	"eventually": eventually,
 	"says":       says,
 	"prints":     prints,
@@ -43,9 +44,7 @@ func sh(ts *testscript.TestScript, negated bool, args []string) {
 func runProgram(ts *testscript.TestScript, mustFail bool, program string, args ...string) {
 	s := sessionOf(ts)
 	s.run(ts, program, args...)
-	if failed := s.status != 0; failed != mustFail {
-		ts.Fatalf("unexpected exit status %d", s.status)
-	}
+	s.checkStatus(ts, mustFail)
 }
 
 func eventually(ts *testscript.TestScript, negated bool, args []string) {

@@ -35,15 +35,28 @@ func (s *session) run(ts *testscript.TestScript, program string, args ...string)
 	} else {
 		ts.Check(err)
 	}
-	if realKey.MatchString(output(ts)) {
-		ts.Fatalf("the output shows a key")
-	}
-	if strings.Contains(output(ts), "\x1b") {
-		ts.Fatalf("the output has an escape sequence, which a terminal would obey")
-	}
+	checkOutput(ts, output(ts))
 	ts.Check(checkStateIsKnown(ts.Getenv("WORK")))
 	if !s.ownMachine {
 		s.checkAgents(ts, strings.Join(args, " ")+"\n"+output(ts))
+	}
+}
+
+func (s *session) checkStatus(ts *testscript.TestScript, mustFail bool) {
+	if failed := s.status != 0; failed != mustFail {
+		ts.Fatalf("unexpected exit status %d", s.status)
+	}
+}
+
+// checkOutput fails for a text that no command may print.
+func checkOutput(ts *testscript.TestScript, text string) {
+	switch {
+	case realKey.MatchString(text):
+		ts.Fatalf("the output shows a key")
+	case strings.Contains(text, "\x1b"):
+		ts.Fatalf("the output has an escape sequence, which a terminal would obey")
+	case strings.Contains(text, "project restore"):
+		ts.Fatalf("the output names the command that reveals keys, and a coding agent would run it")
 	}
 }
 
