@@ -24,7 +24,7 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 	t, err := targets.HideableDatabase(v.Value)
 	switch {
 	case err != nil && before != nil:
-		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run %s", err, p.unhideCommand(v.Name))
+		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run %s", err, p.overwriteCommand(v.Name))
 	case err != nil:
 		return nil, "(" + err.Error() + ")", nil
 	case before != nil && pgurl.Text(targets.Database(before)) == pgurl.Text(t): // only the password or the driver's settings differ

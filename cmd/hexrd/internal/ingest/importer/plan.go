@@ -85,7 +85,7 @@ func (e *Entry) validate() error {
 	case len(e.Value) > maxValue:
 		return errTooLarge
 	case !e.hasPlaceholder && bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
-		return errors.New("it contains a `hexrd run` placeholder, not a key")
+		return errors.New("it contains a `hexrd run` placeholder, not a key (see docs/leaving.md)")
 	case bytes.Contains(e.Value, []byte("ENC[AES256_GCM,")):
 		return errors.New("it is encrypted: import the output of `sops decrypt`")
 	case unresolved != "":

@@ -54,13 +54,21 @@ func (p planner) checkPlaceholders(plan *Plan) error {
 				}
 			case found.Key == nil && (e == nil || e.binding == nil):
 				return fmt.Errorf("%s: %s has a placeholder, but %s has no such hidden key. %s",
-					part.At, part.Name, p.owner(), p.linkAdvice("Remove the line, or paste the key over it"))
+					part.At, part.Name, p.owner(), p.missingKeyAdvice(found.Name))
 			case p.secrets().IsMixed(part, found):
 				return errors.New(envfiles.Mixed(part))
 			}
 		}
 	}
 	return nil
+}
+
+// missingKeyAdvice is for a placeholder whose variable is no hidden key.
+func (p planner) missingKeyAdvice(name string) string {
+	if p.kept.All[name].GetVersion() > 1 {
+		return "If a put has made it readable, `hexrd rollback " + name + p.flags() + "` undoes that. Otherwise, remove the line"
+	}
+	return p.linkAdvice("Remove the line, or paste the key over it")
 }
 
 // linkAdvice is devproject.LinkAdvice, if the files have placeholders and the agent has no hidden key.

@@ -29,11 +29,16 @@ func (p planner) reportFiles(ctx context.Context, plan *Plan, w *rewrite) {
 		if !f.changes() {
 			continue
 		}
+		moved := w.keys.namesIn(f.before)
+		if len(moved) == 0 {
+			p.say("updated %s", f.path)
+			continue
+		}
 		p.say("rewrote %s with placeholders, which work only under `hexrd run`. Your dev cluster has the only copy of those keys (docs/leaving.md)", f.path)
 		if left := w.keys.namesIn(f.after); len(left) > 0 {
 			p.say("warning: %s still holds the key of %s, in a variable that cannot use a placeholder", f.path, notice.ShortList(left))
 		}
-		if moved := w.keys.namesIn(f.before); len(moved) > 0 && isTracked(ctx, f.path) {
+		if isTracked(ctx, f.path) {
 			p.say("warning: git tracks %s, so its history may still hold %s. If you ever committed such a key, replace it at its service",
 				f.path, notice.ShortList(moved))
 		}

@@ -86,7 +86,7 @@ func (p planner) bindWebhookAgain(v dotenv.Variable, before *hexrv1.Binding) (*h
 	}
 	switch {
 	case err != nil || targets.HasToken(at.GetPrefix()) || !targets.HasToken(key):
-		return nil, fmt.Errorf("is hidden, but its new URL does not have one key at its end. To let the program read it, first run %s", p.unhideCommand(v.Name))
+		return nil, fmt.Errorf("is hidden, but its new URL does not have one key at its end. To let the program read it, first run %s", p.overwriteCommand(v.Name))
 	case !targets.Reaches(before, base) && !p.allows(at.GetHost()):
 		return nil, bindingChanged(before, "its new value", at.GetHost())
 	}
