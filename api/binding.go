@@ -86,7 +86,7 @@ func explainUnbound(r *fsmpb.Result, err error) error {
 		return refusalOf(err).With("the secret has no binding, so a broker cannot send it: store it with `hexrd put --broker`")
 	}
 	return refusalOf(err).With("the secret's binding allows only " + strings.Join(allowed, "; ") +
-		". " + hint + "To change the binding, store the key again with `hexrd put --broker`")
+		". " + hint + "To change the binding, store the key again with `hexrd put --broker` (that needs the key: see docs/leaving.md)")
 }
 
 // sendable reports whether a broker can put the value into an HTTP header unchanged. A value under 8 bytes is too easy to guess,

@@ -78,7 +78,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 			"or to archive the audit log and set audit_keep (`hexrd status` says how)"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
 		"this secret is hidden, so programs cannot read it. Use the placeholder that `hexrd run` sets in the environment instead "+
-			"(Python's vault.provider finds it; for your own service, add --proxy=only --env NAME=PATH)"),
+			"(Python's vault.provider finds it; for your own service, add --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"the secret's binding does not allow this request: `hexrd describe` shows the allowed hosts, paths and methods. Paths with `..`, `//`, `;` or `%25` never match"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
@@ -212,7 +212,8 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_LOSES_LIMIT: refusal.New(codes.FailedPrecondition, "HAS_LIMIT",
 		"this key has a limit, which would not hold if agents could read it: first run `hexrd limit PATH --lift`"),
 	fsmpb.Reason_REASON_NO_READ_ONLY: invalid("only a key for GitHub or GitLab can be made read-only, because other services may read by POST or write by GET. " +
-		"To choose the methods yourself, store the key again with `hexrd put PATH --broker custom --to URL --methods GET,HEAD`"),
+		"To choose the methods yourself, store the key again with `hexrd put PATH --broker custom --to URL --methods GET,HEAD` " +
+		"(that needs the key: see docs/leaving.md)"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),

@@ -52,7 +52,7 @@ Each flag can also be set by an environment variable, such as HEXRD_MAX_SPARES f
 --max-spares. The broker ignores HTTPS_PROXY and NO_PROXY.`,
 		Example: `  hexrd cert issue /hexr/broker/acme/apps --name broker      # in the CA's directory
   hexrd install broker --addr node1:7443 -- broker           # as root, on the agents' machine
-  HEXR_BROKER=/run/hexrd-broker/broker.sock hexrd run --identity bot --proxy=only -- python agent.py`,
+  HEXR_BROKER=/run/hexrd-broker/broker.sock hexrd run --identity bot -- python agent.py`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			service := startService(cmd)

@@ -61,7 +61,8 @@ func sayOtherWrites(log *notice.Log, limited *hexrv1.Binding, others []*hexrv1.S
 		case canLimit:
 			log.Say("not covered: %s in %s can still write. Run `hexrd limit %[1]s --read-only --scope '%[2]s'%[3]s`", s.GetPath(), s.GetScope(), callerFlags)
 		default:
-			log.Say("not covered: %s in %s can still write. Put it again, and add --methods GET,HEAD to its binding", s.GetPath(), s.GetScope())
+			log.Say("not covered: %s in %s can still write. Put it again, and add --methods GET,HEAD to its binding "+
+				"(that needs the key: see docs/leaving.md)", s.GetPath(), s.GetScope())
 		}
 	}
 }

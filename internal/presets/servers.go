@@ -98,10 +98,11 @@ func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 	for _, getenv := range sources {
 		if name := s.InRegion(s.Binding(), getenv).OtherServer(getenv); name != "" {
 			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
-				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
+				"`--broker custom --to URL` or `--broker none` (that needs the key: see docs/leaving.md); "+
+				"otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
 		if name, host := s.Region(getenv); name != "" && s.User == "" && !(Service{Targets: b.GetTargets()}).Owns(host) {
-			return fmt.Errorf("is not bound to %s, which %s names. Put it again with `--broker %s`", host, name, s.Name)
+			return fmt.Errorf("is not bound to %s, which %s names. Put it again with `--broker %s` (that needs the key: see docs/leaving.md)", host, name, s.Name)
 		}
 	}
 	return s.checkUser(b, sources)

@@ -24,6 +24,9 @@ const (
 	cannotConnectNow     = "57P03"
 )
 
+// needsPassword ends a remedy that stores the database's URL again.
+const needsPassword = " (that needs the password: see docs/leaving.md)"
+
 var (
 	errProtocol = &client.Error{Code: codes.InvalidArgument, Reason: "PROTOCOL",
 		Message: "the startup messages are not valid: connect with PostgreSQL's protocol 3 and sslmode=disable"}
@@ -37,13 +40,13 @@ var (
 		Message: "the TLS handshake with the database server failed: check that it accepts TLS 1.2 or later without a client certificate"}
 	errNoSCRAM = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_SCRAM",
 		Message: "the database server did not authenticate with SCRAM: use scram-sha-256 in pg_hba.conf, and set the role's password again if it is stored as MD5. " +
-			"For a pooler without SCRAM, add require_auth=password to the URL and put or import it again"}
+			"For a pooler without SCRAM, add require_auth=password to the URL and put or import it again" + needsPassword}
 	errNoPassword = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_SCRAM",
 		Message: "the database server authenticated with neither SCRAM nor a password: use scram-sha-256 in pg_hba.conf"}
 	errOtherCA = &client.Error{Code: codes.FailedPrecondition, Reason: "CERTIFICATE",
-		Message: "the database server's certificate is not from the binding's CA: put or import the URL again, with the current CA in sslrootcert=FILE"}
+		Message: "the database server's certificate is not from the binding's CA: put or import the URL again, with the current CA in sslrootcert=FILE" + needsPassword}
 	errOtherURL = &client.Error{Code: codes.FailedPrecondition, Reason: "DATABASE_LOGIN",
-		Message: "the secret is a URL, but has no password for the binding's role and server: put it again with --broker postgres --to URL"}
+		Message: "the secret is a URL, but has no password for the binding's role and server: put it again with --broker postgres --to URL" + needsPassword}
 	errService = &client.Error{Code: codes.FailedPrecondition, Reason: "DATABASE_LOGIN",
 		Message: "the broker cannot configure its connection: remove PGSERVICE from its environment"}
 	errSilent = &client.Error{Code: codes.Unavailable, Reason: "UPSTREAM",

@@ -14,7 +14,7 @@ def advise(err: HexrError, method: str, path: str) -> HexrError:
         err.add_note(f'this key is hidden: give your client its placeholder, `vault.provider("{path}")()`')
         if not _placeholders.find(path):
             variable = re.sub(r"\W", "_", path).upper()
-            err.add_note(f"this process has none yet: start it with `hexrd run --proxy=only --env {variable}={path} -- ...`")
+            err.add_note(f"this process has none yet: start it with `hexrd run --env {variable}={path} -- ...`")
     elif (method, err.reason) == ("PUT", "DENIED") and _placeholders.find(path):
         err.add_note(
             f"this key is already stored and hidden, so remove this put. To replace the key, run `hexrd put {path}` "

@@ -306,8 +306,8 @@ def _route(
         if url := through_broker(base_url) if text else base_url:
             return url, text
         raise AccessDeniedError(
-            "the key is hidden, and this base URL does not lead through the broker: pass that service's key as secret=, "
-            "and start the program with `hexrd run --proxy=only`",
+            "the key is hidden, and this base URL does not lead through the broker: pass that service's key as secret=. "
+            "If the proxy is off, also start the program with `hexrd run --proxy=only`",
             code="PERMISSION_DENIED",
             reason="BROKERED",
             path=secret or provider.secret,

@@ -12,7 +12,7 @@ import (
 func HidingWarning(secret string, b *hexrv1.Binding) string {
 	if slices.ContainsFunc(b.GetTargets(), isNeon) {
 		return "warning: Neon's HTTP and WebSocket driver (@neondatabase/serverless, @vercel/postgres) can't use the hidden " + secret + ". " +
-			"Use a TCP driver such as pg, or put the URL again with --broker none"
+			"Use a TCP driver such as pg, or put the URL again with --broker none (that needs the key: see docs/leaving.md)"
 	}
 	isLogin := func(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_POSTGRES }
 	verdict := Judge(Variable{Name: secret, Value: Unread})
@@ -24,7 +24,7 @@ func HidingWarning(secret string, b *hexrv1.Binding) string {
 		risk = ", and gets wrong results"
 	}
 	return "warning: if a program signs, encrypts or compares with " + secret + ", or serves it to browsers, it now does so with a placeholder" + risk + ". " +
-		"In that case, put the value again with --broker none"
+		"In that case, put the value again with --broker none (that needs the key: see docs/leaving.md)"
 }
 
 func isNeon(t *hexrv1.Target) bool {
