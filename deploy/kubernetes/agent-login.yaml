@@ -22,7 +22,7 @@ spec:
       containers:
       - name: agent
         image: REGISTRY/ASSISTANT:VERSION
-        command: [hexrd, run, --env-names, .env.example, --proxy=only, --, python, agent.py] # for Java, remove --proxy=only
+        command: [hexrd, run, --env-names, .env.example, --proxy=only, --, python, agent.py] # for Java, use --proxy=false
         env:
         - &nodes {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}
         - &ca {name: HEXR_CA_FILE, value: /run/hexrd/ca.pem}

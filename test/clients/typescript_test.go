@@ -26,6 +26,9 @@ func (p *project) testTypeScript(t *testing.T) {
 	for _, example := range examples {
 		command, source := example[1], example[2]
 		file := regexp.MustCompile(`\w+\.[jt]s`).FindString(command)
+		if file == "octokit.ts" { // it needs a project's default mode, which p.prints turns off
+			command = "hexrd run --proxy=only -- node " + file
+		}
 		write(t, filepath.Join(p.dir, file), source)
 		t.Run(file, func(t *testing.T) { p.prints(t, command, want[file]) })
 	}

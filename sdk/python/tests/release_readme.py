@@ -19,7 +19,7 @@ from hexr.testing import find_hexrd
 from .conftest import REPOSITORY
 from .laptop import Laptop, open_laptop
 from .production import open_production
-from .test_readme import CLUSTER, SDK_README, SDK_TYPED, TYPED, VENV, advised_removal, commands_in
+from .test_readme import CLUSTER, SDK_README, SDK_TYPED, TYPED, VENV, commands_in
 from .test_tutorial import KEY, blocks, follow
 from .test_wrong_class import remedies
 
@@ -95,8 +95,6 @@ def test_a_first_visit(tmp_path: Path) -> None:
             screen = type_in(laptop, shop if command.startswith("hexrd") else REPOSITORY, command)
             assert re.search(TYPED[command], screen, re.DOTALL), f"{command}\n{screen}"
             assert KEY not in screen
-            if "--import" in command:
-                laptop.sh(advised_removal(screen))
             if command == "make demo":
                 assert max(map(len, screen.partition("A three-node cluster")[2].splitlines())) <= 120
 
@@ -117,8 +115,6 @@ def test_a_first_visit_to_the_sdk(tmp_path: Path) -> None:
             screen = type_in(laptop, shop if command.startswith("hexrd") else REPOSITORY, command)
             assert re.search(SDK_TYPED[command], screen, re.DOTALL), f"{command}\n{screen}"
             assert KEY not in screen
-            if "--import" in command:
-                (shop / ".env").unlink()
 
         (shop / "framework.py").write_text(framework)
         laptop.sh(f"cd shop; hexrd run -- {sys.executable} framework.py")  # this Python has LangChain

@@ -12,7 +12,7 @@ from .test_tutorial import KEY, blocks, pattern, section
 # release_readme.py types these, and looks for the patterns in what they print.
 TYPED = {
     "pip install ./sdk/python": r"Successfully installed .*hexr-",
-    "hexrd run --import .env --proxy=only --rewrite -- python agent.py": r"hidden from the.*agent has \S*hexr~OPENAI_API_KEY",
+    "hexrd run --import .env -- python agent.py": r"hidden from the.*agent has \S*hexr~OPENAI_API_KEY",
     "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, [^\n]*\nthe agent has \S*hexr~OPENAI_API_KEY",
     "make demo": r"/writer +get +notes +denied.*/n4 +member.join.*That was the tour",
     "hexrd hide -- python agent.py": r"ACME_API_KEY +https://api.acme.test",
@@ -24,12 +24,10 @@ TYPED = {
 # release_readme.py also runs this command, and those under this heading.
 VENV = "python3 -m venv ~/.venvs/hexrd && . ~/.venvs/hexrd/bin/activate"
 CLUSTER = "Grow a cluster"
-# The README's example of the command that an import prints. The tests run the printed one.
-REMOVE_ORIGINAL = "rm ~/.local/state/hexrd-originals/shop-7eab176b75031734/1.env"
 SDK_README = "sdk/python/README.md"
 SDK_TYPED = {
     "pip install './sdk/python[openai]'": r"Successfully installed .*hexr-.* openai-",
-    "hexrd run --import .env --proxy=only -- python agent.py": r"hidden from the program.*OPENAI_API_KEY",
+    "hexrd run --import .env -- python agent.py": r"hidden from the program.*OPENAI_API_KEY",
     "hexrd run -- python agent.py": r"^hexrd: running as agent dev/shop, ",
     "hexrd list": r"OPENAI_API_KEY[^\n]*hidden from the program",
     "hexrd put SEARCH_KEY": r"version 1",
@@ -48,15 +46,9 @@ def commands_in(page: str, heading: str = "") -> list[str]:
     return [(line or quoted).partition(" #")[0].strip() for line, quoted in found]
 
 
-def advised_removal(report: str) -> str:
-    """The command with which an import says to remove the saved original."""
-    (command,) = re.findall(r"`(rm [^`]+)`", report)
-    return str(command)
-
-
 def test_no_command_is_untested() -> None:
     cluster = set(commands_in("README.md", CLUSTER))
-    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, REMOVE_ORIGINAL, *TYPED}
+    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, *TYPED}
     assert commands_in(SDK_README) == [VENV, *SDK_TYPED]
 
 
@@ -73,12 +65,8 @@ def test_the_opening_run(tmp_path: Path) -> None:
             said += done.stdout + done.stderr
 
         assert [key for key, _ in laptop.received] == [KEY]
-        assert KEY not in said + (shop / ".env").read_text()
-
-        removal = advised_removal(said)
-        assert re.sub(r"shop-\w+", "shop-7eab176b75031734", removal.replace(str(tmp_path), "~")) == REMOVE_ORIGINAL
-        laptop.sh(f"grep -rq {KEY} .local/state/hexrd-originals; {removal}")
-        laptop.sh(f"grep -rq {KEY} .local/state/hexrd-originals", status=1)
+        assert KEY not in said
+        laptop.sh(f"grep -r {KEY} .", status=1)
 
 
 def test_the_count_of_services() -> None:

@@ -42,7 +42,8 @@ def steps(page: str = "docs/tutorial.md", heading: str = "") -> Iterator[tuple[s
         if language == "python":
             yield f"cat > {text.split()[1]} <<'EOF'\n{text}EOF", ""
         else:
-            yield from re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text.replace("sk-proj-...", KEY))
+            for command, shown in re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text):
+                yield command.replace("sk-proj-...", KEY), shown
 
 
 def pattern(shown: str) -> str:
@@ -113,7 +114,7 @@ def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
     call_from_both = f"cd shop; {call}; cd ../blog; {call}"
 
     with open_laptop(tmp_path_factory.mktemp("home")) as laptop:  # the tenant's key would reach other tests
-        laptop.sh(f"mkdir shop blog; cd shop; echo OPENAI_API_KEY={KEY} > .env; hexrd run --import .env -- rm .env")
+        laptop.sh(f"mkdir shop blog; cd shop; echo OPENAI_API_KEY={KEY} > .env; hexrd run --import .env --proxy=false -- true")
         laptop.put("*", "OPENAI_API_KEY", KEY, "--broker openai")
         laptop.sh(call_from_both)
 
