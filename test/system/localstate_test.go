@@ -59,7 +59,7 @@ func TestTheStateTableKnowsTheSandbox(t *testing.T) {
 	})
 }
 
-// TestLeaving runs the commands of docs/leaving.md, and pastes each key from the copy that they name.
+// TestLeaving runs the commands of docs/leaving.md.
 func TestLeaving(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
@@ -68,21 +68,15 @@ func TestLeaving(t *testing.T) {
 	if err != nil || len(blocks) != 3 {
 		t.Fatalf("the page has the commands %q: %v", blocks, err)
 	}
-	ask, forget, remove := strings.TrimSpace(blocks[0]), blocks[1], blocks[2]
-	const paste = `for name in ANTHROPIC_API_KEY OPENAI_API_KEY; do
-			grep -v ^$name= .env >rest; grep ^$name= "$(sed -n "s/.*newest.* $name.*: //p" said)" | tail -n 1 | cat rest - >.env
-		done; sed 's/^# set by hexrd://' .env >rest; mv rest .env; `
-	const newest = `newest ANTHROPIC_API_KEY of dev/shop: \S+/1.env\n.*newest OPENAI_API_KEY of dev/shop: \S+/2.env\n.*newest GITHUB_TOKEN of dev/shop: not found`
-	runRewriteSteps(t, []projectStep{
-		{"shop", `write "OPENAI_API_KEY=a$key\nANTHROPIC_API_KEY=b$key\nGITHUB_TOKEN=c$key"; rewrite --proxy`, `real keys for ANTHROPIC_API_KEY, GITHUB_TOKEN, OPENAI_API_KEY\. `},
-		{"shop", "echo OPENAI_API_KEY=d$key >>.env; rewrite", `real keys for OPENAI_API_KEY, but not for ANTHROPIC_API_KEY, GITHUB_TOKEN\. .*2.env`},
-		{"shop", `printf 'GITHUB_TOKEN=\nOPENAI_BASE_URL=https://api.openai.com/v1\n' >>.env; rewrite 2>said; cat said; ls $saved; ! grep saved said`, "rewrote .env.*\n1.env\n2.env\n$"},
-		{"shop", "echo OPENAI_API_KEY=e$key >>.env; rewrite; hexrd rollback OPENAI_API_KEY; echo f$key | hexrd put GITHUB_TOKEN", "3.env"},
-		{"shop", ask + " 2>said; cat said; ! grep -e $key -e 'now move' said", newest + ".*set by hexrd"},
-		{"shop", paste + ". ./.env; echo $ANTHROPIC_API_KEY $OPENAI_API_KEY $OPENAI_BASE_URL", "^b" + watchedKey + " d" + watchedKey + " https://api.openai.com/v1\n$"},
-		{"slip", `write OPENAI_API_KEY=g$key; rewrite; write "OPENAI_API_KEY=h${key}hexr~OPENAI_API_KEY"; rewrite; grep -l h$key ~/state/hexrd-originals/*/*
-			rm -r ~/state/hexrd-originals/slip-*`, `/2.env\n$`},
-		{"shop", "hexrd dev stop;" + forget, newest + `.*\(ANTHROPIC_API_KEY, an old OPENAI_API_KEY, an old GITHUB_TOKEN\).*1.env.*\(OPENAI_API_KEY\).*2.env.*\(an old OPENAI_API_KEY\).*3.env`},
-		{"shop", remove + "echo left: $(ls -A . $saved)", `left: .: hexrd-originals \S+ 1.env 2.env 3.env\n$`},
+	restore, forget, remove := strings.Fields(blocks[0])[1:], blocks[1], blocks[2]
+	home := hideHome(t)
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	runSteps(t, home, []projectStep{
+		{".", `. ~/setup; printf "OPENAI_API_KEY=$key\nPORT=80\n" >.env; cp .env before; hexrd run --import .env true; cat .env`, "hexr~OPENAI_API_KEY"},
+	})
+	onTerminal(t, home, restore, "Type yes", "yes\n")
+	runSteps(t, home, []projectStep{
+		{".", "cmp before .env;" + forget, "forgot dev/"},
+		{".", remove + "echo left: $(ls -A)", "left:\n$"},
 	})
 }

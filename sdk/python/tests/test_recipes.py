@@ -90,8 +90,9 @@ def test_a_key_that_only_brokers_use(tmp_path_factory: pytest.TempPathFactory) -
     """The notebook needs no key of its own. Where the broker doesn't reach OpenAI, it says so itself."""
     with open_laptop(tmp_path_factory.mktemp("home")) as laptop:
         del laptop.env["HEXRD_UPSTREAM_CA"]  # the broker no longer trusts the stand-in
-        (laptop.home / ".env").write_text("OPENAI_API_KEY=sk-real-1234\nSEARCH_KEY=four\n")
-        assert "(UPSTREAM" in laptop.sh(f"hexrd run --import .env -- python '{RECIPES}/notebook.py'", status=1).stderr
+        (laptop.home / ".env").write_text("OPENAI_API_KEY=sk-real-1234\n")
+        laptop.sh("hexrd run --import .env -- true; echo four | hexrd put SEARCH_KEY")
+        assert "(UPSTREAM" in laptop.sh(f"hexrd run -- python '{RECIPES}/notebook.py'", status=1).stderr
 
 
 def test_naming_keys_after_an_import(cluster: DevCluster, agent: str, tmp_path: Path) -> None:
