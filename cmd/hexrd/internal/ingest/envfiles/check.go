@@ -133,6 +133,8 @@ func (c *checker) checkPlaceholders() {
 				orphans[p.Name] = true
 			case c.secrets.IsMixed(part, p):
 				c.refuse("%s", Mixed(part))
+			case p.isOutdated(part.Text):
+				c.warn("%s has an outdated placeholder for %s, which starts like the key before. To update it, run %s", part.At, p.Name, c.ImportCommand())
 			}
 		}
 	}

@@ -75,6 +75,14 @@ func (p Placeholder) IsAllOf(text string) bool {
 	return p.Start == 0 && p.End == len(text) && (lead == p.Key.GetBinding().GetLead() || isShort)
 }
 
+// isOutdated reports whether the placeholder in a text shows an earlier key's prefix. A program that loads sk_test_ from the file
+// would believe that it is testing, while the service gets a live key.
+func (p Placeholder) isOutdated(text string) bool {
+	lead, _, _ := strings.Cut(text[p.Start:p.End], hexrv1.PlaceholderMark)
+	current := p.Key.GetBinding().GetLead()
+	return targets.Random(lead) != "" && current != "" && lead != current
+}
+
 // IsMixed reports whether the line of a hidden key has more than its own placeholder, as when a key was pasted beside that.
 func (s Secrets) IsMixed(part dotenv.Part, p Placeholder) bool {
 	return s.IsHidden(part.Name) && !strings.Contains(part.Text, "${") && (p.Name != part.Name || !p.IsAllOf(part.Text))
