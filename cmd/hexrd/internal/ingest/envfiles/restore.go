@@ -121,7 +121,11 @@ func (r restorer) withKeys(ctx context.Context, name string, data []byte) ([]byt
 	after, err := env.Rewrite(name, data, func(part dotenv.Part) dotenv.Part {
 		part.Prefix, part.Text = "", Secrets(r.stored.All).ReplacePlaceholders(part.Text, func(p Placeholder) string {
 			key, err := r.keyFor(ctx, p)
-			if failure = cmp.Or(failure, err); key == "" && err == nil {
+			switch failure = cmp.Or(failure, err); {
+			case key != "" || err != nil:
+			case part.Active && p.Key == nil && Secrets(r.stored.All).IsHidden(p.Name):
+				r.log.Say("%s, and then repeat this command", Stale(part, p, (&Files{Project: r.project}).ImportCommand("--replace")))
+			default:
 				r.log.Say("%s: the placeholder for %s stays, because the dev cluster has no such key, or only one that was destroyed or deleted", part.At, p.Name)
 			}
 			return part.Escape(key)
