@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -29,7 +30,25 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 	if err := p.check(ctx, c, found); err != nil {
 		return err
 	}
+	p.refuseCopies(found)
 	return p.checkOuter(ctx, c, found)
+}
+
+// refuseCopies marks the readable variables that hold a key which stays hidden, as AUTH=Bearer ${OPENAI_API_KEY} does.
+func (p *Plan) refuseCopies(found survey) {
+	pending := p.Pending()
+	for _, key := range pending {
+		binding := found.inherited(key.Path)
+		if key.At.Line == 0 || key.unfilled || binding == nil {
+			continue
+		}
+		for _, e := range pending {
+			isSetting := targets.Database(binding) != nil && visibility.Judge(p.Variable(e)).Kind == visibility.Plain // a user may be named as its password
+			if found.inherited(e.Path) == nil && !isSetting && holdsCopy(string(e.Value), string(key.Value)) {
+				e.Err = fmt.Errorf("it would be a readable copy of %s, which is hidden. Remove the line, or import with --hide, which stores the placeholder there", key.Path)
+			}
+		}
+	}
 }
 
 func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error {
