@@ -42,11 +42,38 @@ func TestDevBackupMovesToAnotherLaptop(t *testing.T) {
 	}
 	runSteps(t, newLaptop(t), []projectStep{
 		{"mine", "import DB=mine; " + restore + " || hexrd get DB", "add --replace.*\nmine$"},
-		{"src/shop", `printf 'open sesame\r\n' | ` + restore + " --replace", `dev/shop +yes +~/src/shop\ndev/blog +no +~/blog \(missing\)`},
+		{"src/shop", `printf 'open sesame\r\n' | ` + restore + " --replace", `dev/shop +yes +~/src/shop\ndev/blog +only +~/blog \(missing\)`},
 		{"src/shop", "hexrd get OPENAI_API_KEY || hexrd get DB", "BROKERED.*\na$"},
 		{"src/shop", variables + "; hexrd audit verify", "2 unchanged"},
 		{"writing", "hexrd project link dev/blog; hexrd get DB", "\nblog$"},
 		{"mine", "export HEXR_DEV_DIR=$(echo ~/state/hexrd-dev/replaced-*); hexrd get DB || true; hexrd dev stop", "\nmine$"},
+	})
+}
+
+// TestRewrittenFileMovesToAnotherLaptop takes only a backup along. The project's directory has another path there, and no .env.
+func TestRewrittenFileMovesToAnotherLaptop(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	old, next, stick := hideHome(t), hideHome(t), t.TempDir()
+	for _, home := range []string{old, next} {
+		defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	}
+	prelude := ". ~/setup; stick=" + stick + "; "
+	runSteps(t, old, []projectStep{
+		{"src/shop", prelude + `printf "# hexrd: --to https://a.test --header X-Key:{}\nA_KEY='$key' # ours\n# OPENAI_API_KEY=sk-old$key\nPORT=80\n" >.env
+			cp .env $stick/original; hexrd run --import .env true; ! grep $key .env`, "rewrote .env"},
+		{".", prelude + "echo pw | hexrd dev backup $stick/backup; hexrd dev stop", "backed up"},
+	})
+	if err := os.RemoveAll(old); err != nil {
+		t.Fatal(err)
+	}
+	runSteps(t, next, []projectStep{
+		{"work/store", prelude + "echo pw | hexrd dev restore $stick/backup; hexrd project link dev/shop", "now uses dev/shop"},
+	})
+	onTerminal(t, next, "cd work/store; hexrd project restore", "Type yes", "yes\n", "restored .env, which was gone", "")
+	runSteps(t, next, []projectStep{
+		{"work/store", prelude + "cmp .env $stick/original; ls -l .env", "^-rw-------"},
+		{"work/store", prelude + "hexrd run --import .env sh -c '~/call a.test; echo $PORT'", "0 added, 0 replaced.*accepted by a.test\n80\n$"},
 	})
 }
 

@@ -115,44 +115,49 @@ func TestHideAsks(t *testing.T) {
 	check("hexrd get A_KEY", watchedKey)
 	hideOnTerminal(t, home, "~/call a.test b.test; echo serving; read line", "serving", ctrlC,
 		"--broker none", "", "a.test  X-Key: {}  hide? [y/N]", "y\n", "b.test  X-Key: {}  hide? [y/N]", "n\n")
-	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", "a-mistyped-value\n", "Replace that? [y/N]", "\n")
-	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", watchedKey+"\nmore\n", "several lines", "", "unchanged", "")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden;", "a-mistyped-value\n", "Replace that? [y/N]", "\n")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden;", watchedKey+"\nmore\n", "several lines", "", "unchanged", "")
 	check("hexrd hide ~/call a.test b.test", "accepted by a.test.*refused by b.test")
-	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", watchedKey+"\n")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden;", watchedKey+"\n")
 	check("hexrd run ~/call a.test b.test; ! hexrd get A_KEY", "accepted by a.test\naccepted by b.test")
 }
 
-func TestPutOffersToHide(t *testing.T) {
+func TestPutHidesAKnownKey(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
-	check := func(script, want string) {
+	check := func(dir, script, want string) {
 		t.Helper()
-		runSteps(t, home, []projectStep{{".", ". ~/setup; " + script, want}})
+		runSteps(t, home, []projectStep{{dir, ". ~/setup; " + script, want}})
 	}
 	put := func(name string, dialog ...string) {
-		onTerminal(t, home, []string{"put", name}, append([]string{"(hidden;", watchedKey + "\n"}, dialog...)...)
+		onTerminal(t, home, "cd shop; hexrd put "+name, append([]string{"(hidden;", watchedKey + "\n"}, dialog...)...)
 	}
-	check("import OPENAI_BASE_URL=https://a.test; echo $key | hexrd put EXA_API_KEY", "run `hexrd put EXA_API_KEY --broker exa`, .*--proxy")
-	check("echo $key | hexrd put EXA_API_KEY --broker exa", "hidden, bound to https://api.exa.ai")
-	put("OPENAI_API_KEY", "--broker custom", "")
-	put("POSTMARK_SERVER_TOKEN", "SMTP", "", "[y/N]", "\n", "not hidden", "")
-	put("TAVILY_API_KEY", "[y/N]", "y\n", "version 1", "")
-	check("hexrd run printenv TAVILY_API_KEY HTTPS_PROXY", "hexr~TAVILY_API_KEY\nhttp")
+	check("shop", "import OPENAI_BASE_URL=https://a.test; echo $key | hexrd put EXA_API_KEY", "hidden, bound to https://api.exa.ai")
+	put("OPENAI_API_KEY", "--broker custom", "", "not hidden", "")
+	put("POSTMARK_SERVER_TOKEN", "SMTP", "", "--broker none", "", "hidden, bound to https://api.postmarkapp.com", "")
+	put("TAVILY_API_KEY", "version 1", "")
+	check("shop", "hexrd run printenv TAVILY_API_KEY HTTPS_PROXY", "hexr~TAVILY_API_KEY\nhttp")
 	put("TAVILY_API_KEY", "hidden, bound to https://api.tavily.com", "")
+
+	// A key stays readable if the user says so, if the program may already read it, or if its placeholder could not work.
+	check("shop", "echo $key | hexrd put GROQ_API_KEY --broker none; echo new$key | hexrd put GROQ_API_KEY; hexrd get GROQ_API_KEY", "\nnew"+watchedKey+"$")
+	check("worker", "import A=1 --proxy=false; echo $key | hexrd put EXA_API_KEY", "run `hexrd put EXA_API_KEY --broker exa`, .*--proxy.*not hidden")
+	check("worker", "echo $key | hexrd put EXA_API_KEY --broker exa", "hidden, bound to https://api.exa.ai")
 }
 
 func hideOnTerminal(t *testing.T, home, script string, dialog ...string) {
 	t.Helper()
-	onTerminal(t, home, []string{"hide", "sh", "-c", script}, dialog...)
+	onTerminal(t, home, "hexrd hide sh -c '"+script+"'", dialog...)
 }
 
-// onTerminal runs hexrd on a controlling terminal. The dialog alternates between text to wait for and text to type.
-func onTerminal(t *testing.T, home string, args []string, dialog ...string) {
+// onTerminal runs a script in a hideHome on a controlling terminal, until hexrd replaces its shell. The dialog alternates between
+// text to wait for and text to type.
+func onTerminal(t *testing.T, home, script string, dialog ...string) {
 	t.Helper()
 	master, slave := terminalPair(t)
-	cmd := exec.CommandContext(t.Context(), "sh", append([]string{"-c", `. ~/setup; exec "$0" "$@"`, binary(t)}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `. ~/setup; hexrd() { exec "$0" "$@"; }; `+script, binary(t))
 	cmd.Dir, cmd.Env = home, append(homeEnvironment(home), "HOME="+home)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = slave, slave, slave, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := cmd.Start(); err != nil {

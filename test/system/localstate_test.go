@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/localstate"
@@ -25,21 +24,25 @@ func TestCommandsFollowTheStateTable(t *testing.T) {
 	const (
 		link  = "moved from ~/shop, run `hexrd project link dev/shop`"
 		proxy = `grep ^HTTPS_PROXY "$(hexrd project env)" | cut -d@ -f1` // its password
-		fresh = `hexrd dev stop; "$0" dev --fresh --nodes 1 2>&1 | while read -r line; do echo "$line"; case $line in *Ctrl-C*) hexrd dev stop; esac; done; `
+		fresh = `"$0" dev --fresh --yes --nodes 1 2>&1 | while read -r line; do echo "$line"; case $line in *Ctrl-C*) hexrd dev stop; esac; done; `
+
+		originals = "mkdir -p ~/state/hexrd-originals/shop-0; cp ~/before ~/state/hexrd-originals/shop-0/1.env; " // as 0.10.0 saved them
 	)
 	runRewriteSteps(t, []projectStep{
-		{"shop", `write "OPENAI_API_KEY=$key\nAUTH_SECRET=readable-one"; cp .env ~/before; rewrite --proxy=only; echo readable-two | hexrd put B_SECRET; ` + proxy, "PROXY"},
+		{"shop", `write "OPENAI_API_KEY=$key\nAUTH_SECRET=readable-one"; cp .env ~/before; rewrite; echo readable-two | hexrd put B_SECRET; ` + proxy, "PROXY"},
 		{".", "mv shop shop2; cd shop2; hexrd run true", link},
 		{"shop2", "! hexrd run --import .env true", link},
-		{"shop2", "rewrite 2>said || cat said; eval \"$(grep moved said | cut -d'`' -f2)\"; rewrite", link + ".*now uses dev/shop and --proxy=only.*0 added"},
+		{"shop2", "rewrite 2>said || cat said; eval \"$(grep moved said | cut -d'`' -f2)\"; rewrite", link + ".*now uses dev/shop.*0 added"},
 		{"copy", "hexrd project forget ~/shop; ls ~/state/hexrd-dev/fronts | wc -l; cp ~/shop2/.env .; ! rewrite", `\n *0\n.*project link AGENT`},
-		{"copy", "hexrd project link dev/shop; hexrd project forget", `newest OPENAI_API_KEY of dev/shop: ~/state/hexrd-originals/shop-\w+/1.env`},
+		{"copy", "hexrd project link dev/shop; hexrd project forget", "the placeholders in .env stay"},
 
-		{"shop2", "echo OPENAI_API_KEY=live$key >.env.live; hexrd run --import .env.live --rewrite true; " + proxy + " >~/passwords", "replaces OPENAI_API_KEY"},
-		{"shop2", "echo pw | hexrd dev backup ~/f; echo pw | hexrd dev restore ~/f --replace; ! rewrite", "fronts are closed.*dev/shop +only.*.env.live has replaced its key"},
-		{"shop2", proxy + " >>~/passwords; grep -l readable-two ~/state/hexrd-dev/fronts/*/env; " + fresh, "kept a cluster that a restore replaced.*kept the copies"},
+		{"shop2", "echo live$key | hexrd put OPENAI_API_KEY; " + proxy + " >~/passwords", "version 2"},
+		{"shop2", "echo pw | hexrd dev backup ~/f; echo pw | hexrd dev restore ~/f --replace", "fronts are closed.*dev/shop +only"},
+		{"shop2", "mv .env ~/rewritten; cp ~/before .env; rewrite || mv ~/rewritten .env", "the file has an old key"},
+		{"shop2", proxy + " >>~/passwords; grep -l readable-two ~/state/hexrd-dev/fronts/*/env; hexrd dev stop; ! hexrd dev --fresh", "only copy of the keys for ~/shop2/.env"},
+		{"shop2", originals + fresh, "kept a cluster that a restore replaced.*kept the copies"},
 		{"shop2", "rm -r ~/state/hexrd-dev/replaced-*; cmp ~/before ~/state/hexrd-originals/shop-*/1.env; ! grep -rl readable- ~/state/hexrd-dev", "^$"},
-		{"shop2", "cp ~/before .env; rewrite --as dev/shop --proxy=only; " + proxy + " >>~/passwords; sort -u ~/passwords | wc -l", `\n *3\n$`},
+		{"shop2", "cp ~/before .env; rewrite --as dev/shop; " + proxy + " >>~/passwords; sort -u ~/passwords | wc -l", `\n *3\n$`},
 	})
 }
 
@@ -59,7 +62,7 @@ func TestTheStateTableKnowsTheSandbox(t *testing.T) {
 	})
 }
 
-// TestLeaving runs the commands of docs/leaving.md.
+// TestLeaving runs the commands of docs/leaving.md in a project whose keys have come and changed in several ways.
 func TestLeaving(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
@@ -68,15 +71,25 @@ func TestLeaving(t *testing.T) {
 	if err != nil || len(blocks) != 3 {
 		t.Fatalf("the page has the commands %q: %v", blocks, err)
 	}
-	restore, forget, remove := strings.Fields(blocks[0])[1:], blocks[1], blocks[2]
+	restore, forget, remove := blocks[0], blocks[1], blocks[2]
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
-	runSteps(t, home, []projectStep{
-		{".", `. ~/setup; printf "OPENAI_API_KEY=$key\nPORT=80\n" >.env; cp .env before; hexrd run --import .env true; cat .env`, "hexr~OPENAI_API_KEY"},
-	})
-	onTerminal(t, home, restore, "Type yes", "yes\n")
-	runSteps(t, home, []projectStep{
-		{".", "cmp before .env;" + forget, "forgot dev/"},
-		{".", remove + "echo left: $(ls -A)", "left:\n$"},
-	})
+	check := func(script, want string) {
+		t.Helper()
+		runSteps(t, home, []projectStep{{"shop", ". ~/setup; " + script, want}})
+	}
+	const again = " >>.env; hexrd run --import .env true; "
+	check(`printf "OPENAI_API_KEY=a$key\nANTHROPIC_API_KEY=b$key\nGITHUB_TOKEN=c$key\n" >.env; hexrd run --import .env --proxy true`, "3 added")
+	check(`printf "OPENAI_API_KEY=d$key\nOPENAI_BASE_URL=https://api.openai.com/v1\n"`+again+"cat .env", "1 replaced.*# set by hexrd:")
+	check("echo OPENAI_API_KEY=e$key"+again+"hexrd rollback OPENAI_API_KEY; echo f$key | hexrd put GITHUB_TOKEN", "restored.*version 2")
+
+	// The last placeholder stands for the key that the rollback has replaced.
+	onTerminal(t, home, "cd shop; "+restore, "Type yes", "yes\n", "stands for another OPENAI_API_KEY", "", "--import .env --replace", "")
+	check("hexrd run --import .env --replace true; hexrd dev stop", "rewrote .env")
+	check("! grep -rl $key . ~/state", "^$")
+	onTerminal(t, home, "cd shop; "+restore, "Type yes", "yes\n", "restored .env", "")
+	check(". ./.env; echo $ANTHROPIC_API_KEY $OPENAI_API_KEY $GITHUB_TOKEN $OPENAI_BASE_URL; ! grep hexr .env",
+		"^b"+watchedKey+" d"+watchedKey+" f"+watchedKey+" https://api.openai.com/v1\n$")
+	check(forget, "forgot dev/shop")
+	check(remove+"echo left: $(ls -A)", "left:\n$")
 }

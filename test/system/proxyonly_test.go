@@ -15,7 +15,7 @@ func TestProxyOnly(t *testing.T) {
 		gateway     = `# hexrd: --to https://a.test --header 'X-Key: {}'\nOPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1/`
 	)
 	runRewriteSteps(t, []projectStep{
-		{"shop", `import "OPENAI_API_KEY=sk$key\nGEMINI_API_KEY=g$key\nA_KEY=$key" --proxy=only 2>said; cat said; ! grep BASE_URL said`, "--proxy=only"},
+		{"shop", `import "OPENAI_API_KEY=sk$key\nGEMINI_API_KEY=g$key\nA_KEY=$key" 2>said; cat said; ! grep BASE_URL said`, "remembering dev/shop for"},
 		{"shop/src", "hexrd run" + mode, only},
 		{"shop", "import MORE=1; hexrd run" + mode, only},
 		{"shop", "hexrd run $0 run" + mode, only},
@@ -26,7 +26,7 @@ func TestProxyOnly(t *testing.T) {
 		{"shop", `set -a; . "$(hexrd project env)";` + mode, only},
 		{"shop", "hexrd hide" + mode + " 2>/dev/null", only},
 		{"shop", "hexrd hide --yes A_KEY=a.test ~/call a.test; hexrd run ~/call a.test; hexrd run" + mode, "remembering --proxy=only.*accepted.*" + only},
-		{"shop", "echo tvly-$key | hexrd put TAVILY_API_KEY", "--broker tavily`\n"},
+		{"shop", "echo tvly-$key | hexrd put TAVILY_API_KEY", "hidden, bound to https://api.tavily.com"},
 		{"shop", "hexrd project list; hexrd project list --output json", `dev/shop +only .*"proxy": ?true,\s*"proxy_only": ?true`},
 		{"shop", "hexrd run --proxy=T" + mode, plain},
 		{"shop", "hexrd run --proxy=0" + mode, "\n/bases\n$"},
@@ -38,10 +38,11 @@ func TestProxyOnly(t *testing.T) {
 
 		{"java", "import OPENAI_API_KEY=$key --proxy; hexrd run" + mode, "stream_usage.*" + plain},
 		{"java", "hexrd run $0 run --only OPENAI_API_KEY" + mode, "\n/bases\n$"},
-		{"new", "write OPENAI_API_KEY=$key; hexrd run true; hexrd run --import .env true", "FILE --proxy=only.*you need --proxy=only if"},
-		{"new", "hexrd run --import .env true", "you need --proxy if"},
+		{"new", "write OPENAI_API_KEY=$key; hexrd run true; hexrd run --import .env" + mode, "--import FILE -- true.*" + only},
+		{"keyless", "export HTTPS_PROXY=; import A=1; hexrd run" + mode, "\n/\n$"},
+		{"keyless", "echo sk$key | hexrd put OPENAI_API_KEY; hexrd run" + mode, only},
 		{"worker", "import OPENAI_API_KEY=$key --proxy=false", "you need --proxy if"},
-		{"gateway", `import "` + gateway + `" --allow-host a.test --proxy=only; hexrd run sh -c 'echo $OPENAI_BASE_URL; curl -sS -H "X-Key: $OPENAI_API_KEY" $OPENAI_BASE_URL'`,
+		{"gateway", `import "` + gateway + `" --allow-host a.test; hexrd run sh -c 'echo $OPENAI_BASE_URL; curl -sS -H "X-Key: $OPENAI_API_KEY" $OPENAI_BASE_URL'`,
 			"\nhttps://a.test/v1/\naccepted by a.test\n$"},
 	})
 }
@@ -55,24 +56,24 @@ func TestMoreSpecificFileIsNotSilentlyOverridden(t *testing.T) {
 	)
 	runRewriteSteps(t, []projectStep{
 		{"shop", `write "OPENAI_API_KEY=$key\nDB_PASSWORD=development"; grep OPENAI .env >.env.old; mkfifo .env.pipe
-			echo DB_PASSWORD=test | tee .env.test .env.example .env.local.sample; rewrite --proxy=only`, ""},
+			echo DB_PASSWORD=test | tee .env.test .env.example .env.local.sample; rewrite`, "found a loader"},
 		{"shop", "hexrd run" + show, start + `\[\]\n$`},
 		{"shop", "hexrd run $0 run" + show, start + `\[\]\n$`},
 		{"shop", "DB_PASSWORD=shell hexrd run" + show, start + `\[shell\]\n$`},
 		{"shop", "hexrd run --env DB_PASSWORD=DB_PASSWORD" + show, `override DB_PASSWORD in .env.test\..*\[development\]`},
-		{"shop/src", "hexrd run --proxy" + show, start + `[^\n]*override DB_PASSWORD in .env.test\. [^\n]*\n\[development\]\n$`},
+		{"shop/src", "hexrd run --proxy" + show, start + `\[\]\n$`},
 		{"shop", "echo OPENAI_API_KEY=test | tee -a .env.test >.env.ci; hexrd run true; rm .env.ci .env.test",
 			start + `[^\n]*override OPENAI_API_KEY in .env.ci; OPENAI_API_KEY in .env.test\. [^\n]*\n$`},
-		{"shop", "echo rotated | hexrd put DB_PASSWORD; hexrd run" + show, `loads DB_PASSWORD from .env, .*\[\]\n$`},
+		{"shop", "echo rotated | hexrd put DB_PASSWORD; ! hexrd run" + show, "DB_PASSWORD differs from the stored secret"},
 		{"shop", "grep -v DB_PASSWORD .env >rest; mv rest .env; hexrd run" + show, start + `\[rotated\]\n$`},
-		{"moved", "write MODEL=large; echo MODEL=small >.env.test; hexrd run --import .env --proxy=only rm .env; hexrd run true", "(override MODEL in .env.test.*){2}"},
-		{"paired", `write "OPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1"; rewrite --proxy=only; hexrd run sh -c 'echo $OPENAI_API_KEY $OPENAI_BASE_URL'`,
+		{"moved", "write MODEL=large; echo MODEL=small >.env.test; hexrd run --import .env --rewrite=false rm .env; hexrd run true", "(override MODEL in .env.test.*){2}"},
+		{"paired", `write "OPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1"; rewrite; hexrd run sh -c 'echo $OPENAI_API_KEY $OPENAI_BASE_URL'`,
 			watchedKey + " https://a.test/v1\n$"},
 		{"plain", `write "OPENAI_API_KEY=$key\nDB_PASSWORD=shared"; rewrite --proxy 2>said; echo OPENAI_API_KEY= >.env.test; hexrd run true`, start + "$"},
 		{"plain", "echo OPENAI_API_KEY=test >.env.test; hexrd run true; rm .env.test", "`-u OPENAI_API_BASE -u OPENAI_BASE_URL`"},
-		{"plain", "hexrd run --import /dev/null --proxy=only true", "must load the readable secrets"},
-		{"plain", `printf "OPENAI_API_KEY=live$key\nDB_PASSWORD=live" >live; hexrd run --as dev/live --import live --proxy=only --rewrite true 2>said; hexrd run --as dev/live true`, "^$"},
-		{"plain", "echo DB_PASSWORD=own >.env.local; hexrd run --import .env --import .env.local true 2>said; cat said; ! grep 'now move' said", "repeat this import with --rewrite"},
-		{"watched", `write A_KEY=$key; rewrite --proxy=only; hexrd hide --yes A_KEY=a.test sh -ac '. ./.env; ~/call a.test'; hexrd run printenv A_KEY`, "hexr~A_KEY\n$"},
+		{"plain", "hexrd run --import /dev/null --proxy=only true; hexrd run" + show, `\[shared\]\n$`},
+		{"plain", `printf "OPENAI_API_KEY=live$key\nDB_PASSWORD=live" >live; hexrd run --as dev/live --import live true 2>said; hexrd run --as dev/live true`, "^$"},
+		{"plain", "echo DB_PASSWORD=own >.env.local; hexrd run --import .env --import .env.local true 2>said; hexrd run" + show, start + `\[own\]\n$`},
+		{"watched", `write A_KEY=$key; rewrite; hexrd hide --yes A_KEY=a.test sh -ac '. ./.env; ~/call a.test'; hexrd run printenv A_KEY`, "hexr~A_KEY\n$"},
 	})
 }

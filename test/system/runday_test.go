@@ -61,10 +61,10 @@ func TestADayInAProject(t *testing.T) {
 		script, want string
 		times        int
 	}{
-		{"hexrd run --import .env --proxy -- python3 agent.py hexrd && rm .env", "BROKERED", 6},
+		{"hexrd run --import .env -- python3 agent.py hexrd", "BROKERED", 6},
 		{"hexrd list", "hidden from the program", 6},
 		{"echo sk-real-second-1234 | hexrd put OPENAI_API_KEY", "hidden, bound to https://api.openai.com", 1},
-		{"hexrd delete TAVILY_API_KEY", "deleted", 1},
+		{"hexrd delete TAVILY_API_KEY && grep -v TAVILY .env >rest && mv rest .env", "deleted", 1},
 		{"hexrd run -- python3 agent.py hexrd", "BROKERED", 5},
 		{"hexrd audit summary | awk '{ print $4, \"uses\", $5, \"reads\" }'", "2 uses 0 reads", 5},
 	} {

@@ -43,18 +43,22 @@ func TestRunWithoutConfiguration(t *testing.T) {
 		t.Errorf("it does not offer to import .env: %s", out)
 	}
 	defer hexrd("dev", "stop")
-	hexrd("run", "--import", ".env", "--", "sh", "-c", "rm .env", "agent.py")
-	out := hexrd("run", "sh", "-c", "env; exec $0 whoami", binary(t), "agent:app") // as uvicorn names a program
-	for _, want := range []string{"\nOPENAI_API_KEY=hexr~OPENAI_API_KEY\n", "\nOPENAI_BASE_URL=http://", "\nOPENAI_API_BASE=http://", "\nDATABASE_URL=postgres://db/1\n", "/agent/acme/researcher/main\n"} {
+	hexrd("run", "--import", ".env", "--", "true", "agent.py")
+	out := hexrd("run", "sh", "-c", "env; cat .env; exec $0 whoami", binary(t), "agent:app") // as uvicorn names a program
+	for _, want := range []string{"hexr~OPENAI_API_KEY\n", "\nHTTPS_PROXY=http://hexrd:", "\nDATABASE_URL=postgres://db/1\n", "/agent/acme/researcher/main\n"} {
 		if !strings.Contains("\n"+out, want) {
 			t.Errorf("the program has no %q", want)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("OPENAI_API_KEY=local\nOPENAI_API_BASE=http://127.0.0.1:1\n"), 0o600); err != nil {
+	if strings.Contains(out, "sk-real-") {
+		t.Error("the program can read the key")
+	}
+	const local = "OPENAI_API_KEY=local\nOPENAI_API_BASE=http://127.0.0.1:1\nDATABASE_URL=postgres://db/1\n"
+	if err := os.WriteFile(filepath.Join(home, ".env"), []byte(local), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	hexrd("dev", "exec", "/hexr/provisioner/acme/ann", "--", "sh", "-c", "echo x | $0 put OPENAI_API_KEY --agent acme/researcher --broker none", binary(t))
-	out = hexrd("run", "--import", ".env", "--as", "acme/researcher", "sh", "-c", "rm .env; env")
+	out = hexrd("run", "--import", ".env", "--rewrite=false", "--replace", "--as", "acme/researcher", "sh", "-c", "rm .env; env")
 	if !strings.Contains(out, "\nOPENAI_API_KEY=local\n") || !strings.Contains(out, "\nOPENAI_API_BASE=http://127.0.0.1:1\n") {
 		t.Error("the key of a local model does not reach it")
 	}
@@ -78,7 +82,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	}
 }
 
-// TestImportsKeepTheRoute: whatever is imported later, requests go where the agent's variables say. Neither a gateway's key
+// TestImportsKeepTheRoute: whatever is imported later, requests go where the agent's stored variables say. Neither a gateway's key
 // nor prompts for a local model reach OpenAI.
 func TestImportsKeepTheRoute(t *testing.T) {
 	testpace.Costly(t)
@@ -102,26 +106,29 @@ func TestImportsKeepTheRoute(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(home, "next.env"), []byte(step.file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out, err := inHome(t, home, "run", "--import", "next.env", "--as", step.agent, "sh", "-c", "env | grep -e ^OPENAI -e ^NO_PROXY")
+		out, err := inHome(t, home, "run", "--import", "next.env", "--rewrite=false", "--proxy=false", "--as", step.agent,
+			"sh", "-c", "env | grep -e ^OPENAI -e ^NO_PROXY")
 		if err != nil || !strings.Contains(out, step.want) || strings.Contains(out, "OPENAI_BASE_URL=http://127.0.0.1") != step.brokered {
 			t.Errorf("after an import of %q: %v: %s", step.file, err, out)
 		}
 	}
 }
 
-// TestProjectsKeepTheirVariables: a user who has deleted one project's .env loses nothing by importing another one's.
+// TestProjectsKeepTheirVariables: a user who has stored all of one project's variables, and deleted its .env, loses nothing by
+// importing another one's.
 func TestProjectsKeepTheirVariables(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
+	const store = "$0 run --rewrite=false --import "
 	const list = "$0 run $0 list | awk '{ print $1, $5 }'"
 	const provisioner = "$0 dev exec /hexr/provisioner/dev/ann -- $0 "
 	const narrow = "--agent dev/own --broker custom --to https://api.openai.com/v1/responses; "
 	for _, step := range []struct{ project, script, want string }{
-		{"shop", "echo DB=shop >.env; $0 run --import .env rm .env", "dev/shop"},
-		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
+		{"shop", "echo DB=shop >.env; " + store + ".env --proxy=false rm .env", "dev/shop"},
+		{"My Bot", "echo DB=bot >.env; " + store + ".env rm .env", "dev/My-Bot-"},
 		{"My+Bot", `$0 run sh -c 'echo "DB=$DB."'`, "DB=."},
 		{"shop", "$0 run env", "DB=shop\n"},
 		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "@hexr_agent(name=\"shop\", tenant=\"dev\")\n"},
@@ -130,60 +137,61 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"new", "$0 get DB || true", "`hexrd dev exec dev/new --` before this command"},
 		{"new", "$0 request list || true", "`hexrd dev exec /hexr/provisioner/dev/dev --`"},
-		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "skipped HEXR_ADDR"},
-		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
-		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, not the value in .env"},
+		{"shop", "echo HEXR_ADDR=x:1 >.env; " + store + ".env true; $0 run $0 get DB", "skipped HEXR_ADDR"},
+		{"shop", "echo DB=next >.env; " + store + ".env true", "replaced DB"},
+		{"shop", "echo DB=newest >new.env; " + store + "new.env true; $0 run true", "gets hexrd's DB, not the value in .env"},
 		{"shop", "echo MORE=1 >>.env; $0 run true", "contains MORE, which the agent dev/shop doesn't have: import the file with `hexrd run --as dev/shop --import FILE -- true`\nhexrd: the program gets hexrd's DB,"},
-		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "contains OPENAI_BASE_URL, which"},
-		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, not the value"},
-		{"shop", key + "$0 run --import .env true 2>&1 | grep -c 'not the value in .env' || true", "0\n"},
+		{"shop", key + store + ".env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "contains OPENAI_BASE_URL, which"},
+		{"shop", key + store + ".env true; $0 run true", "gets hexrd's OPENAI_API_KEY, not the value"},
+		{"shop", key + store + ".env true 2>&1 | grep -c 'not the value in .env' || true", "0\n"},
 		{"shop", "OPENAI_BASE_URL=http://fake $0 run true", "env OPENAI_BASE_URL=... OPENAI_API_BASE=... COMMAND"},
 		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses the key stored in hexrd. To change that key, use `hexrd run --import"},
 		{"shop", list, "DB plain\nOPENAI_API_KEY hidden\n"},
-		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY hidden\n"},
-		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY hidden\n"},
-		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "is unchanged"},
-		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
+		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; " + store + ".env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY hidden\n"},
+		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! ` + store + `.env true && ` + list, "OPENAI_API_KEY hidden\n"},
+		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; " + store + ".env true", "is unchanged"},
+		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; ` + store + `.env printenv COPY`, "\nhexr~OPENAI_API_KEY\n"},
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare with .env: line 1"},
-		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
-		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
-		{"google", "echo GOOGLE_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd hide --as dev/google -- COMMAND"},                           // it may be for Maps
-		{"google", "echo GEMINI_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
-		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
+		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 " + store + ".env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
+		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; " + store + ".env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
+		{"google", "echo GOOGLE_API_KEY=AIza12345678901234567890 >.env; " + store + ".env true", "hexrd hide --as dev/google -- COMMAND"},                           // it may be for Maps
+		{"google", "echo GEMINI_API_KEY=AIza12345678901234567890 >.env; " + store + ".env printenv GOOGLE_API_KEY", "\nhexr~GEMINI_API_KEY\n"},
+		{"google", "! $0 get GOOGLE_API_KEY --version 1 && $0 versions GOOGLE_API_KEY", "destroyed"},
+		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; " + store + ".env true; " +
 			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "hidden, bound to"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
-		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy=only -- true"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; " + store + ".env --proxy=false true", "--import .env --rewrite=false --proxy -- true"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the hidden new"},
-		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", store + ".env --proxy env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run --proxy=false true", "only with --proxy"},
-		{"search", "$0 run --proxy=false --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
-		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
-		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; $0 run --proxy=false --import .env env", "TAVILY_API_KEY=tvly-"},
-		{"gone", key + "$0 run --import .env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
+		{"search", store + ".env --proxy=false env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; " + store + ".env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; " + store + ".env --proxy=false env", "TAVILY_API_KEY=tvly-"},
+		{"gone", key + store + ".env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
 		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
-		{"gone", "$0 run --import .env true", "1 added"},
+		{"gone", store + ".env true", "1 added"},
 		{"gone", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY --scope spiffe://hexr.cloud/agent/dev/gone/main --broker custom --to https://stale.example; " +
-			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; $0 run --import .env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
+			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; " + store + ".env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
 		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "after the =\n0\n"},
 		{"gone", "$0 dev exec /hexr/operator/ann -- $0 block spiffe://hexr.cloud/agent/dev/gone/main; $0 run true; $0 dev exec /hexr/auditor/ben -- $0 audit query --outcome blocked", " list "},
 		{"gone", provisioner + "run true || true", "only an agent can run a program"},
-		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
-		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; $0 run --import blank.env true && $0 run --import .env true", "https://api.openai.com/v1/responses"},
+		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; " + store + ".env $0 describe OWN_KEY", "/v1/responses"},
+		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; " + store + "blank.env true && " + store + ".env true", "https://api.openai.com/v1/responses"},
 		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
-		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
+		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + store + ".env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +
 			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, because a deleted secret"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
-			"! $0 run --import .env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
-		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; $0 run --import .env true 2>&1 | grep '2 added' && " + list, "K hidden\n"},
+			"! " + store + ".env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
+		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + store + ".env true 2>&1 | grep '2 added' && " + list, "K hidden\n"},
 		{"nohup", `$0 run sh -c 'kill -INT $$; echo it goes on' & wait`, "it goes on"},
 		{"nohup", `nohup $0 run sh -c 'kill -HUP $$; echo it goes on'`, "it goes on"},
-		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
+		{"undone", "for v in 1 2 2; do echo A=$v >.env; " + store + ".env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
-		{"undone", "$0 run --import .env env", "\nA=2\n"},
-		{"undone", "echo A= >.env; $0 run --import .env true", "A is now empty"},
+		{"undone", store + ".env env", "\nA=2\n"},
+		{"undone", "echo A= >.env; " + store + ".env true", "A is now empty"},
 		{"own", "cp $XDG_STATE_HOME/hexrd-dev/ca.pem own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'diff own.pem $REQUESTS_CA_BUNDLE' | cut -c1 | uniq | tail -n +2 | xargs echo changes:", "changes: >\n"},
 		{"own", "HTTPS_PROXY=socks4://corp $0 run --proxy true", "connecting without your proxy"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},

@@ -20,7 +20,9 @@ import (
 // whoseSecrets prints the secret that `hexrd run` read and the one that the program reads itself. Then it uses a brokered key.
 const whoseSecrets = `cd /; echo "$WHO $("$1" get WHO)"
 python3 -c 'import os, urllib.request as r
-r.urlopen(r.Request(os.environ["OPENAI_BASE_URL"] + "/models", headers={"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]}))'`
+assert "127.0.0.1" in (os.getenv("OPENAI_BASE_URL") or os.environ["HTTPS_PROXY"])
+url = os.getenv("OPENAI_BASE_URL", "https://api.openai.com/v1") + "/models"
+r.urlopen(r.Request(url, headers={"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]}))'`
 
 // startIdentities starts a dev cluster with the projects a and b. Each has its name in WHO and in a brokered key, and the
 // files cert.pem, key.pem and token. The result is a script that sets $A and $B to their Workload APIs, and $ADDR and $CA.

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"io"
 	"os/exec"
 	"strings"
 	"testing"
@@ -17,17 +18,24 @@ for role in sys.argv[1:]:
 END
 `
 
+// startProduction is startIdentities for commands that get the cluster's address and certificate files. The result runs a script,
+// in which `issue ID NAME` makes the directory NAME with a certificate.
+func startProduction(t *testing.T, received io.Writer) func(t *testing.T, script, want string) {
+	home := t.TempDir()
+	shell := startIdentities(t, home, received) + `export HEXR_ADDR=$ADDR; ca=$(dirname $CA)/ca
+		issue() { hexrd cert issue $1 --name $2 --dir $ca --ca-key $ca/ca-key.pem >/dev/null 2>&1; cp -r $ca/$2 .; }; `
+	return func(t *testing.T, script, want string) {
+		t.Helper()
+		runSteps(t, home, []projectStep{{".", shell + script, want}})
+	}
+}
+
 // TestRunInProduction gives programs their identities and variables without a Workload API or a project.
 func TestRunInProduction(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
-	home, received := t.TempDir(), &testcluster.Buffer{}
-	shell := startIdentities(t, home, received) + `export HEXR_ADDR=$ADDR; ca=$(dirname $CA)/ca
-		issue() { hexrd cert issue $1 --name $2 --dir $ca --ca-key $ca/ca-key.pem >/dev/null 2>&1; cp -r $ca/$2 .; }; `
-	run := func(t *testing.T, script, want string) {
-		t.Helper()
-		runSteps(t, home, []projectStep{{".", shell + script, want}})
-	}
+	received := &testcluster.Buffer{}
+	run := startProduction(t, received)
 	t.Run("each role uses its own key", func(t *testing.T) {
 		for _, flags := range []string{"--identity a --identity b", "--identity b/token --identity a", "--identity a/token --identity b/token --bundle $CA"} {
 			before := received.String()
@@ -64,7 +72,8 @@ func TestRunInProduction(t *testing.T) {
 	t.Run("a key that needs --proxy", func(t *testing.T) {
 		run(t, `echo STRIPE_API_KEY= >stripe; echo sk_test_1234567890 | (cd a; HEXR_ADDR= hexrd put STRIPE_API_KEY --broker stripe)`, "")
 		for _, flag := range []string{"--env-names stripe", "--env STRIPE_API_KEY=STRIPE_API_KEY", "--only STRIPE_API_KEY"} {
-			run(t, "HTTPS_PROXY= hexrd run --identity a "+flag+" sh -c 'echo [$HTTPS_PROXY]'", "^hexrd: STRIPE_API_KEY .* only with --proxy\n[[]]\n$")
+			run(t, "HTTPS_PROXY= hexrd run --identity a --proxy=false "+flag+" sh -c 'echo [$HTTPS_PROXY]'", "^hexrd: STRIPE_API_KEY .* only with --proxy\n[[]]\n$")
+			run(t, "hexrd run --identity a "+flag+" printenv HTTPS_PROXY", "^http://hexrd:")
 			run(t, "hexrd run --identity a --proxy "+flag+" true", "^$")
 			run(t, "hexrd run --identity a --proxy=only "+flag+" printenv HTTPS_PROXY", "^http://hexrd:")
 		}

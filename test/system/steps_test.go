@@ -34,9 +34,9 @@ func runRewriteSteps(t *testing.T, steps []projectStep) {
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	for i := range steps {
-		steps[i].script = `. ~/setup; saved=~/state/hexrd-originals/$1-*
+		steps[i].script = `. ~/setup
 			write() { printf "$1\n" >.env; }
-			rewrite() { hexrd run --import .env --rewrite "$@" -- true; }
+			rewrite() { hexrd run --import .env "$@" -- true; }
 			overriding() { hexrd run sh -ac ". ./.env; $1"; }
 			` + steps[i].script
 		runSteps(t, home, steps[i:i+1])

@@ -46,14 +46,14 @@ func TestImportShowsTheModeOfAStripeKey(t *testing.T) {
 	t.Parallel()
 	const comment = `# hexrd: --to https://api.stripe.com/v1`
 	runStripeSteps(t, []projectStep{
-		{"shop", "import $name=$live --proxy=only; show", shownAfter("sk_live_")},
+		{"shop", "import $name=$live; show", shownAfter("sk_live_")},
 		{"shop", `charge '$STRIPE_API_KEY'; charge hexr~$name`, "got Bearer sk_live\n.*got Bearer sk_live\n$"},
 		{"shop", "import $name=$live", "1 unchanged"},
 		{"shop", "import $name=r${test#s}; show", shownAfter("rk_test_")},
 		{"shop", `import "CLERK_SECRET_KEY=$live\nOPENAI_API_KEY=sk-proj-$test"; hexrd run printenv CLERK_SECRET_KEY OPENAI_API_KEY`, `\nsk_live_\w+\nhexr~OPENAI_API_KEY\n$`},
-		{"shop", "echo $name=$test >.env; hexrd run --import .env --rewrite true; charge sk_test_hexr~$name; show", "NO_LEAD.*" + shownAfter(`sk_test_\w{32}`)},
+		{"shop", "echo $name=$test >.env; hexrd run --import .env true; charge sk_test_hexr~$name; show", "NO_LEAD.*" + shownAfter(`sk_test_\w{32}`)},
 		{"old", "import $name=$test --proxy; import $name=$live --proxy=only; echo $test | hexrd put $name; show", shownAfter("")},
-		{"narrow", `import "` + comment + `\n$name=$test" --proxy=only; show`, shownAfter("sk_test_")},
+		{"narrow", `import "` + comment + `\n$name=$test"; show`, shownAfter("sk_test_")},
 		{"narrow", `import "` + comment + ` --lead\n$name=$test"; show`, shownAfter(`sk_test_\w{32}`)},
 	})
 }
@@ -62,7 +62,7 @@ func TestPutChangesTheModeOfAStripeKey(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	runStripeSteps(t, []projectStep{
-		{"shop", "import $name=$test --proxy=only; echo $live | hexrd put $name; show", "now starts with sk_live_.*" + shownAfter("sk_live_")},
+		{"shop", "import $name=$test; echo $live | hexrd put $name; show", "now starts with sk_live_.*" + shownAfter("sk_live_")},
 		{"shop", "hexrd rollback $name; show", shownAfter("sk_test_")},
 		{"shop", "echo $live | hexrd put $name --broker stripe; show", shownAfter("sk_live_")},
 		{"shop", "hexrd delete $name; echo $test | hexrd put $name; show", shownAfter("sk_test_")},
@@ -75,9 +75,9 @@ func TestPutChangesTheModeOfAStripeKey(t *testing.T) {
 		{"shop", "echo $live | hexrd rotate $name", "does not fit"},
 		{"outside", "echo $live | hexrd dev exec /hexr/provisioner/dev/ann -- $0 put $name --agent dev/shop", "does not fit"},
 		{"shop", "echo $live | hexrd put $name --broker none", "not hidden"},
-		{"file", `echo $name=$test >.env; hexrd run --import .env --proxy=only --rewrite true; sed s/_test_/_live_/ .env >want
+		{"file", `echo $name=$test >.env; hexrd run --import .env true; sed s/_test_/_live_/ .env >want
 			echo $live | hexrd put $name; echo $name=$(show) | cmp - want; hexrd run --import .env true; cmp .env want; charge '$STRIPE_API_KEY'`,
-			"differs from what hexrd sets.*got Bearer sk_live\n$"},
-		{"file", "echo $test | hexrd put $name; hexrd run --import .env true 2>said; grep rewrote said; ! grep 'real keys' said", "rewrote"},
+			".env: line 1 has an outdated placeholder.*got Bearer sk_live\n$"},
+		{"file", "echo $test | hexrd put $name; hexrd run --import .env true 2>said; grep rewrote said; ! grep outdated said", "rewrote"},
 	})
 }
