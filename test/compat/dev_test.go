@@ -10,11 +10,11 @@ import (
 )
 
 // laptop returns a function that runs a shell script in a project's directory, and returns all its output. In the script, $old is
-// the released binary and $new is today's. All scripts share one home directory and one dev cluster.
-func laptop(t *testing.T) (sh func(script string) string) {
+// a released binary and $new is today's. All scripts share one home directory and one dev cluster.
+func laptop(t *testing.T, old string) (sh func(script string) string) {
 	home := t.TempDir()
 	check(t, os.Mkdir(filepath.Join(home, "shop"), 0o700))
-	env := []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}
+	env := []string{"HOME=" + home, "XDG_STATE_HOME=" + home + "/state", "HEXR_DEV_DIR=" + home + "/dev", "old=" + old, "new=" + current(t)}
 	return func(script string) string {
 		t.Helper()
 		return run(t, env, "sh", "-ec", "exec 2>&1; cd ~/shop; "+script)
@@ -24,7 +24,7 @@ func laptop(t *testing.T) (sh func(script string) string) {
 // TestDevClusterAfterAnUpgrade backs up a dev cluster that the released binary runs, and follows the notice about its age.
 func TestDevClusterAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	sh := laptop(t)
+	sh := laptop(t, released(t))
 	const read = `"$new" run --as dev/shop printenv DB`
 	sh(`echo DB=value >vars; "$old" run --as dev/shop --import vars true`)
 	defer sh(`"$new" dev stop`)
@@ -48,7 +48,7 @@ func TestDevClusterAfterAnUpgrade(t *testing.T) {
 // TestLastingFrontAfterAnUpgrade asks a dev cluster that the released binary still runs for a project's variables.
 func TestLastingFrontAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	sh := laptop(t)
+	sh := laptop(t, released(t))
 	sh(`echo DB=value >.env; "$old" run --as dev/shop --import .env true`)
 	defer sh(`"$new" dev stop`)
 	out := sh(`"$new" run --import .env --rewrite=false true; . "$("$new" project env)"; echo "DB is $DB"`)
@@ -62,7 +62,7 @@ func TestStoredProject(t *testing.T) {
 	t.Parallel()
 	const key = "sk-real-1234567890"
 	const dotenv = "DB=value\nOPENAI_API_KEY=" + key + "\n"
-	sh := laptop(t)
+	sh := laptop(t, released(t))
 	sh(`printf '` + dotenv + `' >.env; "$old" run --as dev/shop --import .env true; mv .env ~/env; "$old" dev stop`)
 	defer sh(`"$new" dev stop`)
 	flags, remembered := "", releasedLevel(t) > 0
@@ -88,7 +88,7 @@ func TestStoredDevBackup(t *testing.T) {
 	if releasedLevel(t) < 2 {
 		t.Skip("releases before 0.3.0 have no dev backups")
 	}
-	sh := laptop(t)
+	sh := laptop(t, released(t))
 	sh(`echo OPENAI_API_KEY=sk-real-1234567890 >.env; "$old" run --as dev/shop --import .env true`)
 	defer sh(`"$new" dev stop`)
 	out := sh(`

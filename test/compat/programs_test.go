@@ -25,6 +25,9 @@ func current(t *testing.T) string      { return variable(t, "HEXRD_BIN") }
 // level0Release is the binary of 0.1.0, the only release whose clusters start at feature level 0.
 func level0Release(t *testing.T) string { return variable(t, "HEXRD_LEVEL0_RELEASE") }
 
+// originalsRelease is the binary of 0.10.0, the last release whose projects keep copies of their rewritten files' readable secrets.
+func originalsRelease(t *testing.T) string { return variable(t, "HEXRD_ORIGINALS_RELEASE") }
+
 // releasedLevel is the highest feature level of the released binary, at which its clusters start.
 func releasedLevel(t *testing.T) int { return decode[int](t, variable(t, "HEXRD_RELEASED_LEVEL")) }
 
