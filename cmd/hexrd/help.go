@@ -31,7 +31,7 @@ var flagGroups = map[string][]struct{ title, flags string }{
 		{"GitHub Apps:", "app installation repos permissions"},
 	},
 	"hexrd run": {
-		{"Importing:", "import rewrite allow-host"},
+		{"Importing:", "import rewrite load replace allow-host"},
 		{"Choosing secrets:", "env env-names file cloud only"},
 		{"Identity:", "as identity"},
 		{"Hidden keys:", "proxy others allow-guessable broker broker-id"},
