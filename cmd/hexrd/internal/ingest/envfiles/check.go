@@ -137,7 +137,7 @@ func (c *checker) checkPlaceholders() {
 		}
 	}
 	if len(orphans) > 0 {
-		c.warn("%s has a placeholder for %s, which is no longer a hidden key. Remove the line, or paste the key over it",
+		c.warn("%s has a placeholder for %s, which is no longer a hidden key. Remove the line. To hide a key there again, paste it and import the file",
 			hexrv1.Printable(strings.Join(c.Project.Rewritten, " or ")), notice.ShortList(slices.Sorted(maps.Keys(orphans))))
 	}
 }

@@ -104,12 +104,30 @@ func (p planner) checkOtherFiles(plan *Plan) error {
 	return nil
 }
 
+// checkMissingFiles refuses to replace the key of a rewritten file that is gone, as it may be on another branch.
+func (p planner) checkMissingFiles(plan *Plan) error {
+	missing := p.otherFiles().Missing
+	for _, theirs := range p.imported.Variables() {
+		e := plan.find(theirs.Name)
+		if !p.Replace && slices.Contains(missing, theirs.At.File) && p.secrets().IsHidden(theirs.Name) && p.changesKey(e) {
+			return fmt.Errorf("%s: %s is gone, but the dev cluster has the only copy of its %s. %s. To replace the key, run %s",
+				e.At, hexrv1.Printable(theirs.At.File), e.Path, p.ownAgentAdvice(e), p.replaceCommand())
+		}
+	}
+	return nil
+}
+
 var notInAgentName = lazyregexp.New(`^\.?env\.?|\.env$|[^\w-]`)
+
+// ownAgentAdvice has the command that imports an entry's file for a new agent.
+func (p planner) ownAgentAdvice(e *Entry) string {
+	suffix := cmp.Or(notInAgentName().ReplaceAllString(filepath.Base(e.At.File), ""), "other")
+	return fmt.Sprintf("If this file is another environment, give it its own agent: `hexrd run --as %.60s --import %s%s -- true`",
+		p.agent()+"-"+suffix, shell.Word(e.At.File), p.Flags)
+}
 
 // twoEnvironments is the refusal for an entry whose variable another file has too.
 func (p planner) twoEnvironments(e *Entry, other string) error {
-	suffix := cmp.Or(notInAgentName().ReplaceAllString(filepath.Base(e.At.File), ""), "other")
-	apart := fmt.Sprintf("hexrd run --as %.60s --import %s%s -- true", p.agent()+"-"+suffix, shell.Word(e.At.File), p.Flags)
 	otherwise := "If it overrides " + other + ", import both: `hexrd run --as " + p.agent() + " --import " + shell.Word(other) + " --import " + shell.Word(e.At.File) + p.Flags + " -- true`"
 	if slices.Contains(p.After.Rewritten, other) && !p.rewrites(e.At) {
 		otherwise = "Otherwise remove the line from " + other
@@ -117,8 +135,8 @@ func (p planner) twoEnvironments(e *Entry, other string) error {
 			otherwise = "To replace the key for both, add --replace"
 		}
 	}
-	return fmt.Errorf("%s: %s has another %s, and %s can have only one. If this file is another environment, give it its own agent: `%s`. %s",
-		e.At, hexrv1.Printable(other), e.Path, p.owner(), apart, hexrv1.Printable(otherwise))
+	return fmt.Errorf("%s: %s has another %s, and %s can have only one. %s. %s",
+		e.At, hexrv1.Printable(other), e.Path, p.owner(), p.ownAgentAdvice(e), hexrv1.Printable(otherwise))
 }
 
 // checkStored refuses to bring back a replaced key, or to leave a variable in a file while the agent has another value for it.
