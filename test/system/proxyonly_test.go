@@ -67,7 +67,7 @@ func TestMoreSpecificFileIsNotSilentlyOverridden(t *testing.T) {
 		{"shop", "echo rotated | hexrd put DB_PASSWORD; ! hexrd run" + show, "DB_PASSWORD differs from the stored secret"},
 		{"shop", "grep -v DB_PASSWORD .env >rest; mv rest .env; hexrd run" + show, start + `\[rotated\]\n$`},
 		{"moved", "write MODEL=large; echo MODEL=small >.env.test; hexrd run --import .env --rewrite=false rm .env; hexrd run true", "(override MODEL in .env.test.*){2}"},
-		{"paired", `write "OPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1"; rewrite; hexrd run sh -c 'echo $OPENAI_API_KEY $OPENAI_BASE_URL'`,
+		{"paired", `write "OPENAI_API_KEY=$key\nOPENAI_BASE_URL=https://a.test/v1"; rewrite --load=false; hexrd run sh -c 'echo $OPENAI_API_KEY $OPENAI_BASE_URL'`,
 			watchedKey + " https://a.test/v1\n$"},
 		{"plain", `write "OPENAI_API_KEY=$key\nDB_PASSWORD=shared"; rewrite --proxy 2>said; echo OPENAI_API_KEY= >.env.test; hexrd run true`, start + "$"},
 		{"plain", "echo OPENAI_API_KEY=test >.env.test; hexrd run true; rm .env.test", "`-u OPENAI_API_BASE -u OPENAI_BASE_URL`"},
