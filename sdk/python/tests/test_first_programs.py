@@ -57,7 +57,7 @@ class Newcomer:
 
     def import_key(self) -> None:
         self.write("agent.py", "import os\nassert os.environ['OPENAI_API_KEY']\n")
-        self.sh(f"echo OPENAI_API_KEY={KEY} >.env; hexrd run --import .env --proxy -- python agent.py; rm .env")
+        self.sh(f"echo OPENAI_API_KEY={KEY} >.env; hexrd run --import .env -- python agent.py")
 
     def run(self, source: str, name: str = "agent.py", command: str = "python agent.py") -> str:
         """Runs a program until it works and gets no advice, and returns its output."""
@@ -120,9 +120,10 @@ def test_in_an_empty_directory(user: Newcomer) -> None:
 def test_after_the_readmes_import(user: Newcomer) -> None:
     user.import_key()
     with provider() as model:  # for the runs as another agent, which has no hidden key
-        user.laptop.env["OPENAI_BASE_URL"] = f"{model.url}/v1"
-        user.run(FIRST_PROGRAM.replace("CRM_SIGNING_KEY", "OPENAI_API_KEY"))  # puts and gets the hidden key
-        user.run_the_page()
+        user.write("launch", f'case $OPENAI_API_KEY in *hexr~*) ;; *) export OPENAI_BASE_URL={model.url}/v1;; esac; exec "$@"')
+        command = "sh launch python agent.py"
+        user.run(FIRST_PROGRAM.replace("CRM_SIGNING_KEY", "OPENAI_API_KEY"), command=command)  # puts and gets the hidden key
+        user.run_the_page(command)
 
     assert user.followed[:3] == [
         'name="shop", tenant="dev"',

@@ -91,7 +91,7 @@ def test_an_import_adds_the_default_leads_once(laptop: Laptop) -> None:
         f"SLACK_BOT_TOKEN=xoxb-1-{PRIVATE}\nSERPAPI_API_KEY=2{PRIVATE}\n"
         "# hexrd: --to https://api.acme.io --query k\nWORDS=correct-horse-battery-staple-orbit-lantern\n"
     )
-    run = "hexrd run --as dev/new --import new.env --proxy printenv SLACK_BOT_TOKEN SERPAPI_API_KEY WORDS"
+    run = "hexrd run --as dev/new --import new.env printenv SLACK_BOT_TOKEN SERPAPI_API_KEY WORDS"
     first = laptop.sh(run).stdout
     assert re.fullmatch(rf"xoxb-({RANDOM}hexr~\w+\n){{3}}", first)
     assert laptop.sh(run).stdout == first
@@ -119,7 +119,7 @@ def test_an_import_keeps_the_lead_of_a_comment(laptop: Laptop) -> None:
             f"# hexrd: --to https://api.acme.io --header 'apikey: {{}}' --also-bearer --lead\nKEY=acme_{PRIVATE[::-1]}\n"
             f"# hexrd: --to {HOOKS}/1 --path {{}}\nHOOK={HOOKS}/{hook}{PRIVATE}\n"
         )
-        done = laptop.sh("hexrd run --as dev/imported --import keys.env --proxy printenv KEY HOOK", status)
+        done = laptop.sh("hexrd run --as dev/imported --import keys.env --rewrite=false printenv KEY HOOK", status)
         assert PRIVATE not in done.stderr
         return done.stdout
 

@@ -37,7 +37,7 @@ def test_one_source_runs_in_each_environment(tmp_path: Path) -> None:
         (laptop.home / "shop").mkdir()
         (laptop.home / "shop/agent.py").write_text(PROGRAM)
         for agent, stage in {"dev/shop": "test", "dev/shop-live": "live"}.items():
-            laptop.sh(f"cd shop; echo STAGE={stage} | hexrd run --as {agent} --import /dev/stdin --proxy=only true")
+            laptop.sh(f"cd shop; echo STAGE={stage} | hexrd run --as {agent} --import /dev/stdin true")
         assert laptop.sh("cd shop; hexrd run python agent.py").stdout == "test\n"
         assert laptop.sh("cd shop; hexrd run --as dev/shop-live python agent.py").stdout == "live\n"
         assert "IdentityError" in laptop.sh("cd shop; hexrd run --as dev/blog python agent.py", status=1).stderr

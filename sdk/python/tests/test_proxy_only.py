@@ -1,4 +1,4 @@
-"""hexr_llm and OpenAI's client under `hexrd run --proxy=only`."""
+"""hexr_llm and OpenAI's client under `hexrd run --proxy=only`, which is a new project's mode."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_a_program_loads_its_files_after_importing_hexr(laptop: Laptop, url: str
     (project / ".env").write_text(f"OPENAI_API_KEY={KEY}\n{base}DATABASE_URL=mysql://shop:k3j4h5g6@localhost/dev\n")
     (project / ".env.test").write_text("DATABASE_URL=sqlite://\n")
     (project / "agent.py").write_text(PROGRAM)
-    laptop.sh(f"cd {path}; hexrd run --import .env --proxy=only --rewrite --allow-host api.acme.test -- true")
+    laptop.sh(f"cd {path}; hexrd run --import .env --allow-host api.acme.test -- true")
 
     done = laptop.sh(f"cd {path}; hexrd run -- python agent.py")
 

@@ -152,7 +152,7 @@ def test_a_block_stops_only_the_programs_of_that_agent(laptop: Laptop) -> None:
     [
         "NOTES=private-in-the-shell hexrd run --as dev/crew/writer",
         "hexrd run --as dev/crew/writer2 --proxy --env X=DRAFTS -- hexrd run --as dev/crew/writer",
-        f"hexrd dev exec dev/crew/writer -- {OUTSIDE_DEV}",
+        f"hexrd dev exec dev/crew/writer -- {OUTSIDE_DEV} --proxy=false",
     ],
 )
 def test_only_withholds_the_rest(laptop: Laptop, run: str) -> None:
