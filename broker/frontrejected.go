@@ -9,5 +9,6 @@ func rejectedCA(connect *http.Request) string {
 		variable = "GIT_SSL_CAINFO"
 	}
 	return "the client rejected hexrd's certificate: have it trust the CA file in the program's $" + variable +
-		" (a child process needs that variable, and access to the file), or " + makeReadable
+		" (a child process needs that variable, and access to the file). If it takes a base URL from the environment, run it with " +
+		"--proxy=false. Otherwise " + makeReadable
 }

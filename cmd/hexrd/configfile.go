@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,7 +93,7 @@ func readConfigFile(file string) (map[string]yaml.Node, error) {
 		return nil, fmt.Errorf("read config: %w", err)
 	}
 	values, err := parseConfig(data)
-	if err != nil {
+	if err = cmp.Or(textfile.CheckUTF8(data), err); err != nil {
 		return nil, fmt.Errorf("config %s: %w", file, err)
 	}
 	return values, nil

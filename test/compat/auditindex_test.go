@@ -24,6 +24,21 @@ import (
 // turnRows is more than a run of the index, so each turn finishes a run that the turn before began.
 const turnRows = 18_000
 
+// TestStoredAuditIndex: filtered queries find the rows that a release has indexed, also after this version has continued its last run.
+func TestStoredAuditIndex(t *testing.T) {
+	if releasedLevel(t) < 3 {
+		t.Skip("today's client, which writes the rows, needs feature level 3")
+	}
+	t.Parallel()
+	c, nodes := startCluster(t, released(t), 1)
+	h := newAuditHistory(c)
+	h.write(turnRows)
+	nodes[0].restart(current(t))
+	h.checkQueries(nodes[0], current(t))
+	h.write(turnRows)
+	h.checkQueries(nodes[0], current(t))
+}
+
 // TestAuditIndexInTurns: the released program and this one write one store in turns, and exchange snapshots of it. Both command
 // lines get from both nodes what a full scan finds.
 func TestAuditIndexInTurns(t *testing.T) {
@@ -32,11 +47,8 @@ func TestAuditIndexInTurns(t *testing.T) {
 	}
 	t.Parallel()
 	n1 := startLastWeek(t)
-	h := &auditHistory{cluster: clusterOf(n1)}
-	for name, value := range map[string]string{"rate_per_second": "1000000", "rate_burst": "1000000", "audit_keep": "168h"} {
-		h.succeeds()(h.client(operator).SetSetting(t.Context(), name, value))
-	}
-	h.succeeds()(h.client(operator).AddIdentity(t.Context(), &hexrv1.IdentityRule{Id: domain + "/ns/quiet/sa/{agent}", Class: "agent", Tenant: "quiet"}))
+	h := newAuditHistory(clusterOf(n1))
+	h.succeeds()(h.client(operator).SetSetting(t.Context(), "audit_keep", "168h"))
 	h.write(audit.RemovalUnit)
 	page, err := h.client(auditor).AuditPage(t.Context(), &hexrv1.QueryRequest{Outcome: "denied"})
 	if err != nil || page.GetNextCursor() != "" {
@@ -45,7 +57,7 @@ func TestAuditIndexInTurns(t *testing.T) {
 	for _, program := range []string{released(t), current(t), released(t), current(t)} {
 		n1.restart(program)
 		h.write(turnRows)
-		h.checkQueries(n1)
+		h.checkQueries(n1, released(t), current(t))
 	}
 
 	t.Log("a released node installs this version's snapshot, and removes last week's rows")
@@ -64,7 +76,7 @@ func TestAuditIndexInTurns(t *testing.T) {
 	t.Log("this version installs the released node's snapshot")
 	nodes := []*node{n1, n2, h.joinBySnapshot(n2, "n3", current(t))}
 	for _, n := range nodes {
-		h.checkQueries(n)
+		h.checkQueries(n, released(t), current(t))
 	}
 	checkSummaries(t, lastTurn, n1, n2)
 	for _, n := range nodes {
@@ -89,6 +101,16 @@ type auditHistory struct {
 	cluster
 	rows  []*hexrv1.AuditRow
 	until *timestamppb.Timestamp
+}
+
+// newAuditHistory prepares a cluster for write.
+func newAuditHistory(c cluster) *auditHistory {
+	ctx, ok := c.t.Context(), c.succeeds()
+	for _, name := range []string{"rate_per_second", "rate_burst"} {
+		ok(c.client(operator).SetSetting(ctx, name, "1000000"))
+	}
+	ok(c.client(operator).AddIdentity(ctx, &hexrv1.IdentityRule{Id: domain + "/ns/quiet/sa/{agent}", Class: "agent", Tenant: "quiet"}))
+	return &auditHistory{cluster: c}
 }
 
 // write adds a busy agent's gets, and a few accesses of a quiet tenant between them.
@@ -118,8 +140,8 @@ func (h *auditHistory) joinBySnapshot(leader *node, id, program string) *node {
 	return n
 }
 
-// checkQueries asks one node with both command lines.
-func (h *auditHistory) checkQueries(n *node) {
+// checkQueries asks one node with the command line of each program.
+func (h *auditHistory) checkQueries(n *node, programs ...string) {
 	h.t.Helper()
 	by := func(name string) func(*hexrv1.AuditRow) bool {
 		return func(r *hexrv1.AuditRow) bool { return strings.Contains(r.GetCaller()+r.GetTakenFor(), name) }
@@ -139,7 +161,7 @@ func (h *auditHistory) checkQueries(n *node) {
 				want = append(want, r.GetIndex())
 			}
 		}
-		for _, program := range []string{released(h.t), current(h.t)} {
+		for _, program := range programs {
 			var got []uint64
 			for line := range strings.Lines(c.run(program, auditor, "audit", "query", filter, "--until", h.until.AsTime().Format(time.RFC3339Nano), "-o", "json")) {
 				got = append(got, decode[struct{ Index uint64 }](h.t, line).Index)

@@ -75,7 +75,7 @@ func TestErrors(t *testing.T) {
 		"apiVersion: v1\nkind: Secret":                      "--from kubernetes",
 		"canary: 1":                                         "line 1",
 		"A=1\r\nB\x00=\x002\x00":                            "UTF-16",
-		"A=1\nB=caf\xe9":                                    "line 2 is not UTF-8",
+		"A=1\nB=caf\xe9":                                    "line 2 is not valid text",
 		"A=op://dev/canary/credential":                      "op inject -i",
 		"A=\"encrypted:BDqDBibm4canary\"":                   "dotenvx decrypt",
 		"A=ENC[AES256_GCM,data:canary]":                     "sops -d",

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/shell"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // foreign is text that stands for a secret which another tool holds.
@@ -71,11 +72,8 @@ func checkReadable(file, text string) error {
 			return fmt.Errorf("%s is %s: use `%s`", file, f.what, strings.Replace(f.command, "FILE", shell.Word(file), 1))
 		}
 	}
-	at := Position{File: file}
-	for line := range strings.Lines(text) {
-		if at.Line++; !utf8.ValidString(line) || strings.Contains(line, "\x00") {
-			return fmt.Errorf("%s is not UTF-8 text, but perhaps Windows-1252 or binary: save the file as UTF-8", at)
-		}
+	if err := textfile.CheckUTF8([]byte(text)); err != nil {
+		return fmt.Errorf("%s: %w", hexrv1.Printable(file), err)
 	}
 	return nil
 }

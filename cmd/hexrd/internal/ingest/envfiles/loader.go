@@ -18,6 +18,8 @@ var (
 	comment = lazyregexp.New(`(?m)^[ \t]*(#|//).*`)
 	// loaderFile matches the files that only a project with a loader has. Bun loads .env by itself.
 	loaderFile = lazyregexp.New(`^\.env\.(test|(.*\.)?local)$|^bun\.lockb?$`)
+	// loaderWord matches a program that loads the file for another, or a flag that asks for it.
+	loaderWord = lazyregexp.New(`^(.*/)?(bunx?|dotenvx?|honcho|foreman)$|^--env-file\b`)
 
 	notOwnCode = []string{"node_modules", "vendor", "dist", "build", "target", "site-packages"}
 )
@@ -25,9 +27,12 @@ var (
 // maxSearched is the number of directory entries after which FindLoader gives up.
 const maxSearched = 5000
 
-// FindLoader returns the first file which shows that the project in dir loads its own .env files, or "". It searches the upper
-// directories first. The imported files, which are relative to dir, show nothing.
-func FindLoader(dir string, imported []string) string {
+// FindLoader says what shows that the project in dir loads its own .env files: its command, or the first such file. It returns ""
+// if nothing does. It searches the upper directories first. The imported files, which are relative to dir, show nothing.
+func FindLoader(command []string, dir string, imported []string) string {
+	if slices.ContainsFunc(command, loaderWord.MatchString) {
+		return "in the command"
+	}
 	for queue, seen := []string{"."}, 0; len(queue) > 0 && seen < maxSearched; queue = queue[1:] {
 		entries, _ := os.ReadDir(filepath.Join(dir, queue[0])) // an unreadable directory shows nothing
 		for _, entry := range entries {

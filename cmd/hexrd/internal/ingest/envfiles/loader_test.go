@@ -1,6 +1,9 @@
 package envfiles
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestFindLoader(t *testing.T) {
 	for _, c := range []struct {
@@ -24,8 +27,19 @@ func TestFindLoader(t *testing.T) {
 		{"env/lib/a.py", "import dotenv", false},
 	} {
 		dir := writeFiles(t, map[string]string{c.file: c.text, "env/pyvenv.cfg": ""})
-		if found := FindLoader(dir, []string{".env.local"}); (found == c.file) != c.isLoader {
+		if found := FindLoader(nil, dir, []string{".env.local"}); (found == c.file) != c.isLoader {
 			t.Errorf("%s with %q: found %q", c.file, c.text, found)
+		}
+	}
+}
+
+func TestFindLoaderInACommand(t *testing.T) {
+	for command, isLoader := range map[string]bool{
+		"deno run --env-file=.env main.js": true, "npx dotenvx run -- node main.js": true, "/opt/bin/bun main.js": true,
+		"python bun.py": false, "python agent.py": false,
+	} {
+		if found := FindLoader(strings.Fields(command), t.TempDir(), nil); (found != "") != isLoader {
+			t.Errorf("%s: found %q", command, found)
 		}
 	}
 }

@@ -31,8 +31,8 @@ func Name(command []string) string {
 	return ""
 }
 
-// ignoreProxy are the programs whose runtimes trust neither the proxy's CA nor its password.
-var ignoreProxy = []string{"java", "mvn", "mvnw", "gradle", "gradlew", "wrangler"}
+// ignoreProxy are the programs whose standard HTTP clients ignore HTTPS_PROXY, or the variables that name the proxy's CA.
+var ignoreProxy = []string{"java", "mvn", "mvnw", "gradle", "gradlew", "wrangler", "ruby", "bundle", "rails", "rake", "php"}
 
 // CannotUseProxy reports whether a command clearly starts a program that reaches the broker only through base URLs.
 func CannotUseProxy(command []string) bool {
