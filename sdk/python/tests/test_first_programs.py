@@ -120,7 +120,9 @@ def test_in_an_empty_directory(user: Newcomer) -> None:
 def test_after_the_readmes_import(user: Newcomer) -> None:
     user.import_key()
     with provider() as model:  # for the runs as another agent, which has no hidden key
-        user.write("launch", f'case $OPENAI_API_KEY in *hexr~*) ;; *) export OPENAI_BASE_URL={model.url}/v1;; esac; exec "$@"')
+        user.write(
+            "launch", f'case $OPENAI_API_KEY in *hexr~*) ;; *) export OPENAI_BASE_URL={model.url}/v1;; esac; exec "$@"'
+        )
         command = "sh launch python agent.py"
         user.run(FIRST_PROGRAM.replace("CRM_SIGNING_KEY", "OPENAI_API_KEY"), command=command)  # puts and gets the hidden key
         user.run_the_page(command)

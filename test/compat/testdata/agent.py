@@ -10,7 +10,7 @@ import urllib.request
 import hexr
 from hexr import vault
 
-assert hexr.__file__.startswith(os.environ["PYTHONPATH"]), hexr.__file__
+assert os.path.dirname(hexr.__path__[0]) in os.environ["PYTHONPATH"].split(":"), hexr.__file__
 assert os.environ["PLAIN"] == vault.get("plain") == vault.get_many(["plain"])["plain"] == "right"
 assert "plain" in vault.list()
 assert vault.versions("plain")[-1].current
