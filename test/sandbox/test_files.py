@@ -52,19 +52,15 @@ def test_an_edited_agent_needs_as(sh: User) -> None:
     assert sh("hexrd run --as dev/unclaimed -- sh -c 'test ! -e ~/.ssh && python agent.py'") == "theirs\n"
 
 
-def test_a_rewritten_file_stays_and_its_original_is_absent(sh: User) -> None:
-    seen = sh(f"cp ~/shop.env .env && {RUN} --import .env --rewrite -- cat .env")
-    assert "hexr~OPENAI_API_KEY" in seen
-    assert REAL not in seen
-    saved = f"~/.local/state/hexrd-originals/{sh.directory.name}-*/1.env"
+def test_the_saved_originals_of_an_older_release_are_absent(sh: User) -> None:
+    saved = f"~/.local/state/hexrd-originals/{sh.directory.name}-0a1b2c3d/1.env"
+    sh(f"install -D ~/shop.env {saved}")
     sh.only_outside(f"cat {saved}", "No such file")
     assert "saved originals" in sh(f"{RUN} --read {saved} -- true", code=2)
-    sh.write(".env", "COPIED_TOKEN=${OTHER_TOKEN}")
-    assert "from your shell" in sh(f"OTHER_TOKEN=shell-secret {RUN} --import .env -- true", code=2)
 
 
 def test_a_visible_key_stops_the_start(sh: User) -> None:
-    assert "move the file" in sh(f"cp ~/shop.env keys && {RUN} --import keys -- true", code=2)
+    assert "move the file" in sh(f"cp ~/shop.env keys && {RUN} --import keys --rewrite=false -- true", code=2)
     assert "standard input" in sh(f"{RUN} --import /dev/stdin -- true <~/shop.env", code=2)
     assert "OPENAI_API_KEY" in sh(f"{RUN} --read ~/shop.env -- true", code=2)
     sh.write("apps/web/.env.old", f"# OLD={REAL}OPENAI_API_KEY\n")
@@ -152,7 +148,7 @@ def test_an_agent_keeps_its_sandbox_elsewhere(sh: User) -> None:
 
 def test_another_agents_key_is_found(sh: User) -> None:
     sh.write("svc/.env", "OPENAI_API_KEY=sk-Zq8vT3mN7xK2pL9wR4yB6cD1\n")
-    sh("cd svc && hexrd run --as other/svc --sandbox=false --import .env -- true")
+    sh("cd svc && hexrd run --as other/svc --sandbox=false --import .env --rewrite=false -- true")
     assert "svc/.env" in sh(f"{RUN} -- true", code=2)
 
 

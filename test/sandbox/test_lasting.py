@@ -4,6 +4,7 @@ from user import RUN, User
 
 
 def test_the_lasting_front_stays_outside(sh: User) -> None:
+    sh("hexrd run --import /dev/null --proxy -- true")  # a base URL holds the front's password too
     assert "outside the project's sandbox" in sh("hexrd project env 2>&1")
     file = sh("hexrd project env").strip()
     direnv = f"set -a && . {file} &&"

@@ -73,8 +73,7 @@ def test_a_refusal_names_the_remedy(sh: User) -> None:
 
 
 @pytest.mark.parametrize("nested", ["", "hexrd run --", "env -i PATH=$PATH HOME=$HOME hexrd run --only OPENAI_API_KEY --"])
-def test_proxy_only_is_remembered(sh: User, nested: str) -> None:
-    sh("hexrd run --import /dev/null --proxy=only -- true")
+def test_the_default_mode_sets_no_base_url(sh: User, nested: str) -> None:
     seen = sh(f"{RUN} -- {nested} env")
     assert "hexr~OPENAI_API_KEY" in seen
     assert "OPENAI_BASE_URL" not in seen

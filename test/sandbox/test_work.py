@@ -27,7 +27,8 @@ a(), b()
 
 def test_openai_and_vault_get(sh: User) -> None:
     sh.write("agent.py", AGENT)
-    assert sh(f"{RUN} -- python agent.py") == f"{ANSWER} teal\n"
+    for flags in ("", "--proxy"):
+        assert sh(f"{RUN} {flags} -- python agent.py") == f"{ANSWER} teal\n"
 
 
 def test_one_line_says_what_is_allowed(sh: User) -> None:
