@@ -13,7 +13,7 @@ from shell import LIMIT, Shell, until
 
 PROJECTS = Path(__file__).parent / "projects"
 ROOTS = Path("/etc/ssl/certs/ca-certificates.crt")
-MODES = ("--proxy=only", "--proxy")
+MODES = {"default": "", "base-urls": "--proxy"}  # the flags of the import
 
 # These only turn off telemetry, updates and downloads. The applications are otherwise as installed.
 QUIET_VARIABLES = {
@@ -54,7 +54,7 @@ class Application:
     stop: str = ""  # stops what `start` leaves in the background
     dotenv: str = ".env"  # a copy of the project's .env.example, with the keys filled in
     ignored: str = ""  # a regular expression for the parts of request bodies that may differ, such as dates
-    modes: tuple[str, ...] = MODES  # those in which it behaves as without hexrd
+    modes: tuple[str, ...] = tuple(MODES)  # those in which it behaves as without hexrd
 
     @contextmanager
     def checkout(self, home: Path) -> Iterator[Shell]:

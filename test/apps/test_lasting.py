@@ -15,7 +15,7 @@ def test_only_the_variables(services: Services, mode: str, tmp_path: Path, pytes
         pytest.skip("not in APP")
     with app.checkout(tmp_path) as sh:
         try:
-            sh(f"hexrd run --import .env {mode} --rewrite -- true")
+            sh(f"hexrd run --import .env {MODES[mode]} -- true")
             file = Path(sh("hexrd project env").strip())
             assert file.stat().st_mode & 0o077 == 0 and not file.is_relative_to(sh.directory)
             assert not real_keys(sh(f"cat .env {file}"))
