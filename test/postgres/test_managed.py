@@ -72,23 +72,28 @@ def test_options_keep_the_guards(db: Database, to: str, message: str) -> None:
     assert message in db(run(WHO, "db/guarded"), 2)
 
 
-def test_import_follows_the_trial_logins_advice(db: Database) -> None:
-    def importing(query: str, flags: str = "--allow-host pool.acme.test.", more: str = "") -> str:
+@pytest.mark.parametrize(("agent", "mode"), [("pool", ""), ("copied", "--rewrite=false")])
+def test_import_follows_the_trial_logins_advice(db: Database, agent: str, mode: str) -> None:
+    def importing(query: str, flags: str = "--allow-host pool.acme.test.", more: str = "", code: int = 0) -> str:
         url = f"postgresql://pooled:{PASSWORD}@pool.acme.test./app{query}"
-        (db.directory / "pool.env").write_text(f"DATABASE_URL={url}\n{more}")
-        return db(f"hexrd run --as dev/pool --import pool.env {flags} -- env 2>&1")
+        (db.directory / f"{agent}.env").write_text(f"DATABASE_URL={url}\n{more}")
+        command = f"hexrd run --as dev/{agent} --import {agent}.env {mode} {flags} -- env"
+        return db(command, code) if code else db(f"{command} 2>&1")
 
-    program = f"hexrd run --as dev/pool -- sh -c '{WHO}'"
+    program = f"hexrd run --as dev/{agent} -- sh -c '{WHO}'"
     assert re.search("is hidden, but a trial login .* add sslrootcert=FILE", importing(""))
     assert "cannot read the file of sslrootcert" in importing("?sslrootcert=none.pem")
     assert "add require_auth=password" in importing("?sslrootcert=ca.pem")
 
-    output = importing(OPTIONS, flags="")  # an agent may have edited the file
+    # An agent may have edited the file. A rewritten one would lose its new options, so its import is refused.
+    code, doubt = (0, "keeps its earlier") if mode else (2, "new sslrootcert or require_auth")
+    output = importing(OPTIONS, flags="", code=code)
     assert "trial login" not in output
-    assert "NO_SCRAM" in db(program, 2)
-    (command,) = re.findall("keeps its earlier .*`(.*)`", output)
+    assert ("NO_SCRAM" if mode else "could read the real key") in db(program, 2)
+    (command,) = re.findall(f"{doubt}.*`(.*)`", output)
     assert "warning" not in db(f"{command} 2>&1")
-    assert "keeps its earlier" in importing(OPTIONS.replace("ca.pem", db.env["HEXRD_UPSTREAM_CA"]), flags="")
+    assert doubt in importing(OPTIONS.replace("ca.pem", db.env["HEXRD_UPSTREAM_CA"]), flags="", code=code)
+    assert "keeps its earlier" in importing("?require_auth=password", flags="")
     assert db(program) == "pooled\n"
     assert "warning" not in importing("?require_auth=password", more="PGSSLROOTCERT=ca.pem")
     assert "warning" not in importing("?sslrootcert=ca.pem&require_auth=scram-sha-256", flags="")

@@ -28,11 +28,11 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 	case err != nil:
 		return nil, "(" + err.Error() + ")", nil
 	case before != nil && pgurl.Text(targets.Database(before)) == pgurl.Text(t): // only the password or the driver's settings differ
-		p.setTrust(t, v, targets.Database(before))
-		return &hexrv1.Binding{Service: pgurl.Service, Targets: append([]*hexrv1.Target{t}, before.GetTargets()[1:]...)}, "", nil
+		err = p.setTrust(t, v, targets.Database(before))
+		return &hexrv1.Binding{Service: pgurl.Service, Targets: append([]*hexrv1.Target{t}, before.GetTargets()[1:]...)}, "", err
 	case p.allows(t.GetHost()):
-		p.setTrust(t, v, nil)
-		return &hexrv1.Binding{Service: pgurl.Service, Targets: []*hexrv1.Target{t}}, "", nil
+		err = p.setTrust(t, v, nil)
+		return &hexrv1.Binding{Service: pgurl.Service, Targets: []*hexrv1.Target{t}}, "", err
 	case before != nil:
 		return nil, "", bindingChanged(before, "its URL", t.GetHost())
 	}
@@ -40,17 +40,27 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 }
 
 // setTrust gives t the CA that the file names. The CA and password authentication decide who can get the password, so without
-// --allow-host the CA stays, and password authentication can only be turned off.
-func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Target) {
+// --allow-host the CA stays, and password authentication can only be turned off. A rewritten file loses its URL, so a later
+// --allow-host would come too late, and its import is refused instead.
+func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Target) error {
 	var err error
 	if t.Ca, err = targets.ReadCA(cmp.Or(pgurl.Parameter(v.Value, "sslrootcert"), p.env.Get("PGSSLROOTCERT")), t.GetHost()); err != nil {
 		p.say("warning: %s: %v", v.Name, err)
 		t.Ca = before.GetCa()
 	}
-	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() && !before.GetPasswordAuth()) {
+	changesCA, addsPasswordAuth := t.GetCa() != before.GetCa(), t.GetPasswordAuth() && !before.GetPasswordAuth()
+	switch {
+	case p.allows(t.GetHost()), !changesCA && !addsPasswordAuth:
+		return nil
+	case !p.rewrites(v.At):
 		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(false, t.GetHost()))
-		t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
+	case addsPasswordAuth || changesCA && t.GetCa() != "":
+		return fmt.Errorf("is hidden, and its URL has a new sslrootcert or require_auth. If you trust the file's, run `%s`", p.command(false, t.GetHost()))
+	default:
+		p.say("%s keeps its earlier sslrootcert", v.Name)
 	}
+	t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
+	return nil
 }
 
 // tryLogins tries each hidden URL once, and warns of those that fail. It contacts only the hosts of --allow-host.
