@@ -94,11 +94,14 @@ def test_import_prints_the_command_that_hides_a_url(db: Database) -> None:
     db.admin("alter role shop password 'p@ss/wörd #2'")
     write("p@ss/wörd #2")
     db("echo \"DB_PASSWORD='p@ss/wörd #2'\" >> 'my shop.env'")
-    assert "DB_PASSWORD holds the same key as DATABASE_URL" in db(f"{importing} 2>&1")
+    assert "DB_PASSWORD holds the same key" in db(importing, 2)
+    write("p@ss/wörd #2")
+    db(importing)
     write(PASSWORD, "alias.acme.test")
     assert "--allow-host alias.acme.test" in db(importing, 2)
     write(PASSWORD, "localhost")
     assert "--broker none" in db(importing, 2)
+    db("echo '# set by hexrd: DATABASE_URL=hexr~DATABASE_URL' > 'my shop.env'")
     assert db(program).endswith("shop\nshop\n")
 
 

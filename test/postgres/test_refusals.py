@@ -47,7 +47,7 @@ def test_laptop_follows_the_advice_for_a_private_address_and_ca(db: Database) ->
     laptop.env["HEXRD_CONNECT_TO"] = db.env["HEXRD_CONNECT_TO"]
     laptop(f"echo DATABASE_URL=postgresql://bot:{PASSWORD}@db.acme.test/app > .env")
     try:
-        laptop("hexrd run --import .env --allow-host db.acme.test -- true && rm .env")
+        laptop("hexrd run --import .env --allow-host db.acme.test -- true")
         for name in ("HEXRD_PRIVATE", "HEXRD_UPSTREAM_CA"):
             assert f"`hexrd dev stop` and export {name}=" in laptop(f"hexrd run -- sh -c '{WHO}'", 2)
             laptop("hexrd dev stop")
