@@ -12,7 +12,8 @@ from engine import DATABASE_URL, PASSWORD, PROJECT, Engine, docker_shell
 from services import HOSTS, KEYS, PAGE, Services
 from shell import Shell
 
-IMPORT = "hexrd run --import .env --proxy --rewrite --allow-host db.example.com -- true"
+IMPORT = "hexrd run --import .env --allow-host db.example.com -- true"
+IMPORT_WITH_BASE_URLS = IMPORT.replace("run", "run --proxy")
 ANSWER = "OpenAI knows: fact-page fact-postgres fact-serper fact-tavily"
 STRIPE = "requests.get('https://api.stripe.com/v1/products', auth=(os.environ['STRIPE_SECRET_KEY'], '')).text"
 SERPER = "requests.post('https://google.serper.dev/search', headers={'X-API-KEY': os.environ['SERPER_API_KEY']}).text"
@@ -67,13 +68,14 @@ def environments(sh: Shell) -> dict[str, dict[str, str]]:
     }
 
 
-def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services: Services) -> None:
+@pytest.mark.parametrize("first_import", [IMPORT, IMPORT_WITH_BASE_URLS], ids=["default", "base-urls"])
+def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services: Services, first_import: str) -> None:
     services.requests = with_dotenv = set()
     original = sh("docker compose up -d && cat compose.yaml")
     assert ask(sh) == ANSWER, "the application fails without hexrd"
 
     services.requests = under_hexrd = set()
-    sh(IMPORT)
+    sh(first_import)
     print(said := sh("hexrd project compose 2>&1"))
     assert "wrote compose.override.yaml for agent: run `docker compose up -d`" in said
     assert "After a reboot" in said and "firewall" in said and "warning" not in said
@@ -105,11 +107,11 @@ def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services
     assert ask(sh) == ANSWER
 
 
-def test_proxy_only_changes_no_url(sh: Shell) -> None:
+def test_the_default_mode_changes_no_url(sh: Shell) -> None:
     gateway = "https://gateway.example.com/anthropic"
     sh(f"echo 'ANTHROPIC_API_KEY=Zq7RealGateway4Xw9Lm2Vb8Tn\nANTHROPIC_BASE_URL={gateway}' >> .env")
     sh("echo AUTH_SECRET=Zq7Readable4Xw9Lm2Vb8Tn >> .env")
-    sh(IMPORT.replace("--proxy", "--proxy=only --allow-host gateway.example.com"))
+    sh(IMPORT.replace("run", "run --allow-host gateway.example.com"))
     assert "warning" not in sh("hexrd project compose agent notes 2>&1 && docker compose up -d")
     assert ask(sh) == ANSWER
 
@@ -117,7 +119,9 @@ def test_proxy_only_changes_no_url(sh: Shell) -> None:
     for env in (on_host, variables(sh), *environments(sh).values()):
         assert "hexr~" in env["ANTHROPIC_API_KEY"] and env["ANTHROPIC_BASE_URL"] == gateway
         assert not {"OPENAI_BASE_URL", "OPENAI_API_BASE", "ANTHROPIC_API_URL"} & set(env)
-    assert "AUTH_SECRET" not in on_host, "it would win over the program's .env.test"
+    assert "AUTH_SECRET" in on_host, "the project has no loader"
+    with_loader = sh("cat $(hexrd run --import .env --load=false -- true && hexrd project env)")
+    assert "AUTH_SECRET" not in with_loader, "it would win over the program's .env.test"
     assert "OPENAI_BASE_URL" in sh("cat $(hexrd run --import .env --proxy -- true && hexrd project env)")
 
 
@@ -134,7 +138,7 @@ def test_a_later_env_file_wins(sh: Shell) -> None:
         inline={"environment": {"OPENAI_API_BASE": ollama}},
         key={"env_file": [".env", ".env.key"]},
     )
-    said = sh(f"{IMPORT} && hexrd project compose later earlier alone inline key 2>&1")
+    said = sh(f"{IMPORT_WITH_BASE_URLS} && hexrd project compose later earlier alone inline key 2>&1")
     assert '"later" keeps its own DATABASE_URL, OPENAI_BASE_URL,' in said and '"earlier"' not in said
     assert '"alone" gets hexrd\'s DATABASE_URL, OPENAI_BASE_URL instead' in said
     assert "hunter2" not in said + sh("cat compose.override.yaml")
@@ -153,7 +157,7 @@ def test_a_service_with_its_own_key_gets_no_alias(sh: Shell) -> None:
     sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} > .env && echo STRIPE_SECRET_KEY=own > .env.test")
     inline = {"STRIPE_SECRET_KEY": "own"}
     write_services(sh, "compose.yaml", web={}, later={"env_file": [".env", ".env.test"]}, inline={"environment": inline})
-    sh("hexrd run --import .env --proxy=only --rewrite -- true && hexrd project compose web later inline")
+    sh("hexrd run --import .env -- true && hexrd project compose web later inline")
     got = environments(sh)
     assert "hexr~" in got["web"]["STRIPE_API_KEY"]
     for name in ("later", "inline"):
@@ -163,12 +167,14 @@ def test_a_service_with_its_own_key_gets_no_alias(sh: Shell) -> None:
 def test_another_files_agent_is_named(sh: Shell) -> None:
     sh("echo STRIPE_SECRET_KEY=sk_live_Zq7Other4Xw9Lm2Vb8Tn > .env")
     sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} > .env.test")
-    write_services(sh, "compose.yaml", tests={"env_file": [".env", ".env.test"]})
-    sh("hexrd run --import .env --proxy=only --rewrite -- true")
-    sh("hexrd run --as dev/test --import .env.test --proxy=only --rewrite -- true")
-    advice = re.search("even if they load .env.test.*`(.*)`", sh("hexrd project compose 2>&1"))
-    assert advice
-    assert "fact-stripe" in sh(f"{advice[1]} && hexrd project compose && docker compose run tests {python(STRIPE)}")
+    write_services(sh, "compose.yaml", web={}, tests={"env_file": [".env", ".env.test"]})
+    sh("hexrd run --import .env -- true")
+    sh("hexrd run --as dev/test --import .env.test -- true")
+    said = sh("hexrd project compose 2>&1")
+    [advice] = re.findall('"tests" gets the hidden keys of dev/tides, although it loads .env.test.*`(.*)`', said)
+    assert '"web"' not in said
+    assert '"tests"' not in sh(f"{advice} && hexrd project compose 2>&1")
+    assert "fact-stripe" in sh(f"docker compose run tests {python(STRIPE)}")
 
 
 def test_no_proxy_exempts_no_keys_host(sh: Shell) -> None:
@@ -208,7 +214,7 @@ def test_a_dropped_password_and_a_kept_key_are_reported(sh: Shell) -> None:
 
 
 def test_the_bridge_is_not_trusted(sh: Shell) -> None:
-    sh("hexrd run --import .env --proxy -- true")  # OpenAI's key gets no lead of its own
+    sh("hexrd run --import .env --proxy --rewrite=false -- true")  # OpenAI's key gets no lead of its own
     env = variables(sh)
     proxy, curl = env["HTTPS_PROXY"], "curl -sS --resolve host.docker.internal:$PORT:172.17.0.1"
     sh.env["PORT"] = port = proxy.rpartition(":")[2]
@@ -233,7 +239,7 @@ def test_the_bridge_is_not_trusted(sh: Shell) -> None:
 
 
 def test_docker_run_verifies_the_front(sh: Shell) -> None:
-    sh(IMPORT)
+    sh(IMPORT_WITH_BASE_URLS)
     [run] = re.findall("`(docker run .*) IMAGE`", sh("hexrd project env --containers 2>&1"))
     assert "fact-serper" in sh(f"{run} tides {python(SERPER)}")
     assert "401" in sh(f"{run} tides " + python("requests.get(os.environ['OPENAI_BASE_URL'].replace('http', 'https'))"))
@@ -242,7 +248,8 @@ def test_docker_run_verifies_the_front(sh: Shell) -> None:
 
 
 def test_docker_run_names_what_its_file_cannot_hold(sh: Shell) -> None:
-    sh("""echo 'OPENAI_BASE_URL=https://api.openai.com/v1\nINTRO="see\n${OPENAI_BASE_URL}"' >> .env && """ + IMPORT)
+    sh(r"""printf '%s\n' OPENAI_BASE_URL=https://api.openai.com/v1 'INTRO="see\n${OPENAI_BASE_URL}"' >> .env""")
+    sh(IMPORT_WITH_BASE_URLS)
     said = sh("hexrd project env --containers 2>&1")
     assert "so it lacks INTRO." in said
     [run] = re.findall("`(docker run .*) IMAGE`", said)
@@ -277,7 +284,8 @@ def test_services_keep_their_settings(sh: Shell) -> None:
 
 
 def test_commented_out_variables_reach_services(sh: Shell) -> None:
-    sh("echo 'OPENAI_BASE_URL=https://api.openai.com/v1\nMODELS=${OPENAI_BASE_URL}/models' >> .env && " + IMPORT)
+    sh("echo 'OPENAI_BASE_URL=https://api.openai.com/v1\nMODELS=${OPENAI_BASE_URL}/models' >> .env")
+    sh(IMPORT_WITH_BASE_URLS)
     script = "import asyncio, asyncpg, os; asyncio.run(asyncpg.connect(os.getenv('DB') or os.environ['DATABASE_URL']))"
     command = ["python3", "-c", script + "; print(os.getenv('M'), os.getenv('MODELS'))"]
     for line in ("DB=${DATABASE_URL}", "DATABASE_URL=${DATABASE_URL:?}", "DATABASE_URL=${DATABASE_URL:-postgres://db}"):
@@ -314,14 +322,25 @@ def test_the_sdk_explains_a_container(sh: Shell) -> None:
 
 
 def test_running_the_command_again(sh: Shell) -> None:
-    before = sh(f"{IMPORT} && hexrd project compose agent notes >&2 && grep OPENAI .env")
+    sh(f"{IMPORT} && hexrd project compose agent notes")
     assert "for agent, notes:" in sh("hexrd project compose")
     write_services(sh, "docker-compose.override.yml", notes={"env_file": [], "hostname": "mine"})
     assert "for agent, notes:" in sh("hexrd project compose")
     assert "hostname: mine" in sh("docker compose config")
     assert "for agent:" in sh("hexrd project compose agent")
-    paste = f"sed -i '/^OPENAI/s/=.*/={KEYS['OPENAI_API_KEY']}2/' .env"
-    assert sh(f"{paste} && {IMPORT} && grep OPENAI .env") == before, "running containers have this placeholder"
+
+
+def test_a_put_reaches_running_containers_and_a_pasted_key_new_ones(sh: Shell) -> None:
+    key, search = KEYS["SERPER_API_KEY"], f"docker compose exec agent {python(SERPER)}"
+    sh(f"sed -i '/^SERPER/s/=.*/={key[::-1]}/' .env && {IMPORT} && hexrd project compose && docker compose up -d")
+    assert "fact-serper" not in sh(search)
+    sh(f"printf {key} | hexrd put SERPER_API_KEY")
+    assert "fact-serper" in sh(search)
+
+    sh(f"sed -i '/^SERPER/s/=.*/={key[::-1]}2/' .env && {IMPORT} && printf {key} | hexrd put SERPER_API_KEY")
+    sh.wait_for('grep -F "$(grep ^SERPER .env | cut -d= -f2)" $(hexrd project env --containers)')
+    assert "STALE_PLACEHOLDER" in sh(search)
+    assert "fact-serper" in sh(f"docker compose up -d && {search}")
 
 
 def test_mistakes_are_explained(sh: Shell) -> None:

@@ -89,7 +89,7 @@ func (p project) choose(names, before []string) ([]string, error) {
 		return !slices.Contains(names, name) && (len(names) > 0 || !slices.Contains(before, name) && !hasPlaceholder(p.Services[name].Environment))
 	})
 	if len(chosen) == 0 {
-		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env --rewrite -- true` first. " +
+		return nil, exit.Usagef("no service has a placeholder in its environment. Run `hexrd run --import .env -- true` first. " +
 			"If an image copies or mounts .env, or needs only a database, name its service: `hexrd project compose SERVICE`")
 	}
 	return chosen, nil

@@ -51,6 +51,7 @@ func (o override) add(ctx context.Context, name string) error {
 	a.Volumes = []map[string]any{{"type": "bind", "source": o.front.Public(), "target": lasting.MountPoint, "read_only": true}}
 	o.services[name] = a
 	o.addHost(name)
+	o.warnOfOtherAgents(name)
 	if hasPlaceholder(s.Build.Args) {
 		o.Say("warning: the build of service %q gets a placeholder, and hidden keys don't work during builds", name)
 	}
