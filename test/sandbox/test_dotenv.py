@@ -83,7 +83,7 @@ def test_a_link_that_replaces_the_file_is_not_followed(imported: User, target: s
 
 def test_the_file_cannot_copy_the_shells_variables(imported: User) -> None:
     imported("echo 'COPIED_TOKEN=${OTHER_TOKEN}' >>.env")
-    imported.env["OTHER_TOKEN"] = "shell-secret"
+    imported.env |= {"OTHER_TOKEN": "shell-secret"}
     assert "shell-secret" not in imported("hexrd run -- sh -c 'env; cat .env'")
     assert "from your shell" in imported("hexrd run --import .env -- true", code=2)
 
