@@ -23,9 +23,9 @@ func TestStripeMCPServer(t *testing.T) {
 	p := newProject(t, readServices(t))
 	stripe := service{Prefix: "sk_live_", Answer: `{"jsonrpc": "2.0", "id": 1, "result": {"instructions": "from the stand-in"}}`}
 	p.standIn.play(stripe)
-	write(t, filepath.Join(p.dir, "keys"), "STRIPE_SECRET_KEY="+stripe.key())
+	write(t, filepath.Join(p.dir, ".env"), "STRIPE_SECRET_KEY="+stripe.key())
 	write(t, filepath.Join(p.dir, "main.mjs"), mcpClient)
-	out, err := p.hexrd(t, "run", "--import", "keys", "--proxy=only", "--", "node", "main.mjs")
+	out, err := p.hexrd(t, "run", "--import", ".env", "--", "node", "main.mjs")
 	if err != nil || !strings.Contains(out, "from the stand-in") {
 		t.Errorf("%v, requests: %q\n%s", err, p.standIn.play(stripe), out)
 	}

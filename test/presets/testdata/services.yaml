@@ -5,8 +5,8 @@
 #   prefix   the start of the key
 #   env      other lines of the imported file
 #   answer   the response, with status or else 200. The default is a chat completion
-#   clients  a package for python or node, and a call, which can use the variables key and chat. It gets --proxy if it or its preset says so.
-#            `hexrd run` must print nothing
+#   clients  a package for python or node, and a call, which can use the variables key and chat. `hexrd run` must print nothing.
+#            It runs in the default mode. If the preset has base URLs, it also runs with --proxy=false, or with --proxy if it or its preset says so
 
 airtable:
   host: api.airtable.com
