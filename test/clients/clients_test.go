@@ -53,7 +53,7 @@ func newProject(t *testing.T) *project {
 	slices.Sort(lines)
 	write(t, p.dir+"/.env", strings.Join(slices.Compact(lines), "\n"))
 	t.Cleanup(func() { p.shell(t, "hexrd dev stop") })
-	if env, _ := p.shell(t, "hexrd run --proxy --import .env -- env && rm .env"); strings.Contains(env, keyOf("")) {
+	if env, _ := p.shell(t, "hexrd run --proxy --import .env -- env && cat .env"); strings.Contains(env, keyOf("")) {
 		t.Fatalf("the program can read a key:\n%s", env)
 	}
 	missed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
