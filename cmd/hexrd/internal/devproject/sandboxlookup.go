@@ -1,7 +1,6 @@
 package devproject
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -87,9 +86,6 @@ func (r Remembered) Stored(s Sandbox) Sandbox {
 func (p Project) LinkedTo(dir string) Project {
 	if r, found := (Projects{p}).sandboxed().inOtherWorktree(dir); found && !r.Unverified() {
 		p.Sandbox = new(r.RelativeTo(dir))
-	}
-	if slices.ContainsFunc(p.Rewritten, func(file string) bool { return !exists(filepath.Join(dir, file)) }) {
-		p.Readable = nil // a new checkout has lost no file
 	}
 	p.Dir, p.Implicit, p.NoSandbox = dir, false, p.NoSandbox && p.Path() == dir
 	return p

@@ -13,7 +13,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/receipts"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
@@ -76,9 +75,10 @@ func (c *checker) checkRealKeys() {
 	active := maps.Clone(c.secrets)
 	maps.DeleteFunc(active, func(path string, _ *hexrv1.SecretInfo) bool { return IsInactive(path) })
 	finder := receipts.NewFinder(c.devDir, active)
+	off := c.secrets.SwitchedOff(&c.Env)
 	for _, part := range c.Parts() {
 		switch value := c.Get(part.Name); {
-		case part.Active && c.secrets.IsHidden(part.Name):
+		case part.Active && c.secrets.IsHidden(part.Name) && !slices.Contains(off, part.Name):
 			if !dotenv.IsNoKey(value) && !part.IsReference() && c.isShared(part.Name) {
 				pasted = append(pasted, fmt.Sprintf("%s (%s)", part.Name, part.At))
 			}
@@ -110,10 +110,8 @@ func (c *checker) isShared(name string) bool {
 // isNewKey reports whether a line has a known service's key that no import has seen.
 func (c *checker) isNewKey(part dotenv.Part) bool {
 	value := c.Get(part.Name)
-	if dotenv.IsNoKey(value) || part.IsReference() || c.secrets[part.Name] != nil || slices.Contains(c.Project.Readable, part.Name) {
-		return false
-	}
-	return visibility.Judge(visibility.Variable{Name: part.Name, Value: value}).Preset.Name != ""
+	isSeen := slices.Contains(c.Project.SeenKeys, digest(part.Name, value))
+	return !part.IsReference() && c.secrets[part.Name] == nil && !isSeen && isKnownKey(part.Name, value)
 }
 
 // checkPlaceholders finds those that do not stand for a current key.
@@ -157,8 +155,8 @@ func Mixed(part dotenv.Part) string {
 
 // Stale is the refusal for the placeholder of a key that an import elsewhere has replaced.
 func Stale(part dotenv.Part, p Placeholder, command string) string {
-	return fmt.Sprintf("%s: this placeholder stands for another %s than the stored one. Paste the right key over it, and import again. "+
-		"To use the stored key, run %s", part.At, p.Name, command)
+	return fmt.Sprintf("%s: this placeholder stands for another %s than the stored one. If that was the key before, `hexrd rollback %[2]s` brings it back. "+
+		"Or paste the right key over it, and import again. To use the stored key, run %[3]s", part.At, p.Name, command)
 }
 
 // checkStored compares a variable with the readable secret of its name.

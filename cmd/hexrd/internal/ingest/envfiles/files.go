@@ -3,7 +3,9 @@
 package envfiles
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -23,6 +26,9 @@ type Files struct {
 	dotenv.Env
 	Project devproject.Project
 	Missing []string // those of Project.Rewritten that are gone
+
+	// Wins says that the files' variables replace those of the shell, which may have loaded another environment's file.
+	Wins bool
 
 	// Unreviewed are the variables that a sandboxed program may have changed since the last import. See Distrust.
 	Unreviewed []string
@@ -107,14 +113,21 @@ func ReadOne(p devproject.Project, name string) *Files {
 	return f
 }
 
-// CommentedOut returns the hidden keys whose lines the user has commented out.
-func (f *Files) CommentedOut(secrets Secrets) (names []string) {
-	for _, part := range f.Parts() {
-		for _, p := range secrets.Placeholders(part.Text) {
-			if _, set := f.Lookup(p.Name); !set && part.Name == "" && p.Key != nil && !p.IsInactive() {
-				names = append(names, p.Name)
-			}
+// KnownKeys returns Project.SeenKeys for the files as they are.
+func (f *Files) KnownKeys() (digests []string) {
+	for _, v := range f.Variables() {
+		if isKnownKey(v.Name, v.Value) {
+			digests = append(digests, digest(v.Name, v.Value))
 		}
 	}
-	return names
+	return digests
+}
+
+func isKnownKey(name, value string) bool {
+	return !dotenv.IsNoKey(value) && visibility.IsSendable(value) && visibility.Judge(visibility.Variable{Name: name, Value: value}).Preset.Name != ""
+}
+
+// digest is too short to confirm a guess of the value.
+func digest(name, value string) string {
+	return fmt.Sprintf("%s:%.3x", name, sha256.Sum256([]byte(value)))
 }

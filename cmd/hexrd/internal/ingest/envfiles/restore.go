@@ -37,7 +37,7 @@ type restorer struct {
 }
 
 // Restore writes the current keys over the placeholders in a project's rewritten files. It writes a missing file again, as its last
-// import left it. A placeholder stays if its key was destroyed or deleted.
+// import left it. A placeholder stays if its key was destroyed, deleted or replaced.
 func Restore(ctx context.Context, devDir string, p devproject.Project, log *notice.Log) (err error) {
 	lock, err := Lock(ctx, devDir)
 	if err != nil {
@@ -120,11 +120,13 @@ func (r restorer) withKeys(ctx context.Context, name string, data []byte) ([]byt
 	var failure error
 	after, err := env.Rewrite(name, data, func(part dotenv.Part) dotenv.Part {
 		part.Prefix, part.Text = "", Secrets(r.stored.All).ReplacePlaceholders(part.Text, func(p Placeholder) string {
-			key, err := r.keyFor(ctx, p)
+			key, err := r.keyFor(ctx, part, p)
 			switch failure = cmp.Or(failure, err); {
 			case key != "" || err != nil:
 			case part.Active && p.Key == nil && Secrets(r.stored.All).IsHidden(p.Name):
 				r.log.Say("%s, and then repeat this command", Stale(part, p, (&Files{Project: r.project}).ImportCommand("--replace")))
+			case p.Key == nil && r.stored.All[p.Name].GetVersion() > 1:
+				r.log.Say("%s: the placeholder for %s stays, because its key was replaced. `hexrd rollback %[2]s` brings back the one before", part.At, p.Name)
 			default:
 				r.log.Say("%s: the placeholder for %s stays, because the dev cluster has no such key, or only one that was destroyed or deleted", part.At, p.Name)
 			}
@@ -136,9 +138,12 @@ func (r restorer) withKeys(ctx context.Context, name string, data []byte) ([]byt
 }
 
 // keyFor returns what a placeholder stands for, or "".
-func (r restorer) keyFor(ctx context.Context, p Placeholder) (string, error) {
-	if p.Key == nil {
+func (r restorer) keyFor(ctx context.Context, part dotenv.Part, p Placeholder) (string, error) {
+	switch {
+	case p.Key == nil && part.Active:
 		return r.stored.Plain[p.Name], nil // a put may have made the key readable
+	case p.Key == nil:
+		return "", nil
 	}
 	path := p.Key.GetPath()
 	if key, read := r.keys[path]; read || p.Key.GetDestroyed() || p.Key.GetRole() != nil {

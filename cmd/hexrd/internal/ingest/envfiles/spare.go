@@ -71,7 +71,8 @@ func isSpareKey(v dotenv.Variable, verdict visibility.Verdict, hidden bool) bool
 		return hidden && err == nil && visibility.IsSendable(v.Value)
 	}
 	issuer, _ := presets.Issuer(v.Value)
-	return visibility.IsSendable(v.Value) && (hidden || verdict.Preset.Name != "" || issuer.HasFormat(v.Value))
+	isKnown := verdict.Preset.Name != "" || issuer.HasFormat(v.Value) && !visibility.IsUsedLocally(v.Name)
+	return visibility.IsSendable(v.Value) && (hidden || isKnown)
 }
 
 // NeedsValue reports whether a program would fail if a variable had a key's placeholder, because that would not pass the broker.

@@ -106,15 +106,19 @@ func (p planner) randomFor(e *Entry) string {
 	return ""
 }
 
-// retire keeps each key that the plan replaces as an inactive one, if the files still have its placeholder.
+// retire keeps each key that the plan replaces as an inactive one, if the files still have its placeholder. A missing file counts
+// with its kept text, which a restore would write.
 func (p planner) retire(ctx context.Context, w *rewrite, plan *Plan) error {
-	for _, part := range p.env.Parts() {
+	missing := p.otherFiles().Missing
+	lost := slices.DeleteFunc(p.imported.Parts(), func(part dotenv.Part) bool { return !slices.Contains(missing, part.At.File) })
+	for _, part := range slices.Concat(p.env.Parts(), lost) {
+		isLost := slices.Contains(lost, part)
 		for _, found := range p.secrets().Placeholders(part.Text) {
 			e, old := plan.find(found.Name), found.Key
-			if old == nil || found.IsInactive() || !p.rewrites(part.At) || !p.changesKey(e) || !p.rewrites(e.At) {
+			if old == nil || found.IsInactive() || !p.rewrites(part.At) && !isLost || !p.changesKey(e) || !p.rewrites(e.At) {
 				continue
 			}
-			if part.Active {
+			if part.Active && !isLost {
 				return fmt.Errorf("%s: %s has the placeholder of the %s that this import replaces. To give it the new key, write ${%[3]s} there",
 					part.At, part.Name, found.Name)
 			}

@@ -104,12 +104,13 @@ func (p planner) checkOtherFiles(plan *Plan) error {
 	return nil
 }
 
-// checkMissingFiles refuses to replace the key of a rewritten file that is gone, as it may be on another branch.
+// checkMissingFiles refuses a new file that would replace the key of a rewritten file that is gone, as it may be on another branch.
 func (p planner) checkMissingFiles(plan *Plan) error {
 	missing := p.otherFiles().Missing
 	for _, theirs := range p.imported.Variables() {
 		e := plan.find(theirs.Name)
-		if !p.Replace && slices.Contains(missing, theirs.At.File) && p.secrets().IsHidden(theirs.Name) && p.changesKey(e) {
+		replacesKey := slices.Contains(missing, theirs.At.File) && p.secrets().IsHidden(theirs.Name) && p.changesKey(e)
+		if replacesKey && !p.Replace && !slices.Contains(p.Before.Rewritten, p.inProject(e.At.File)) {
 			return fmt.Errorf("%s: %s is gone, but the dev cluster has the only copy of its %s. %s. To replace the key, run %s",
 				e.At, hexrv1.Printable(theirs.At.File), e.Path, p.ownAgentAdvice(e), p.replaceCommand())
 		}
@@ -167,7 +168,7 @@ func (p planner) keepAdvice() string {
 	if len(p.Rewritten) > 0 {
 		return "remove the value from its line, and import again"
 	}
-	return "remove its line, and import again"
+	return "write " + hexrv1.PlaceholderMark + "NAME in place of a hidden key, or remove a readable one's line, and import again"
 }
 
 // converts reports whether an entry comes from a file whose variables were stored until now, and that the user has asked to rewrite.
