@@ -78,6 +78,6 @@ func TestPutChangesTheModeOfAStripeKey(t *testing.T) {
 		{"file", `echo $name=$test >.env; hexrd run --import .env true; sed s/_test_/_live_/ .env >want
 			echo $live | hexrd put $name; echo $name=$(show) | cmp - want; hexrd run --import .env true; cmp .env want; charge '$STRIPE_API_KEY'`,
 			".env: line 1 has an outdated placeholder.*got Bearer sk_live\n$"},
-		{"file", "echo $test | hexrd put $name; hexrd run --import .env true 2>said; grep rewrote said; ! grep outdated said", "rewrote"},
+		{"file", "echo $test | hexrd put $name; hexrd run --import .env true 2>said; cat said; ! grep outdated said", "updated .env"},
 	})
 }
