@@ -114,7 +114,9 @@ def test_a_shared_key_leaked(tmp_path_factory: pytest.TempPathFactory) -> None:
     call_from_both = f"cd shop; {call}; cd ../blog; {call}"
 
     with open_laptop(tmp_path_factory.mktemp("home")) as laptop:  # the tenant's key would reach other tests
-        laptop.sh(f"mkdir shop blog; cd shop; echo OPENAI_API_KEY={KEY} > .env; hexrd run --import .env --proxy=false -- true")
+        laptop.sh(
+            f"mkdir shop blog; cd shop; echo OPENAI_API_KEY={KEY} > .env; hexrd run --import .env --proxy=false -- true"
+        )
         laptop.put("*", "OPENAI_API_KEY", KEY, "--broker openai")
         laptop.sh(call_from_both)
 
