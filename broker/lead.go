@@ -68,5 +68,6 @@ func checkStale(r *http.Request, path, stored string) error {
 	}
 	return &client.Error{Code: codes.PermissionDenied, Reason: "STALE_PLACEHOLDER",
 		Message: fmt.Sprintf("the placeholder stands for another key than the one that is now stored as %s, so the request was not sent. "+
-			"Restart the program. If that does not help, it has an old copy of the placeholder: make it read the variable that `hexrd run` sets", path)}
+			"Restart the program. If it has loaded another environment's file, run it with that agent's --as. "+
+			"Otherwise it has an old copy of the placeholder: make it read the variable that `hexrd run` sets", path)}
 }

@@ -44,7 +44,8 @@ func TestTwoEnvironmentsKeepTheirKeys(t *testing.T) {
 	runRewriteSteps(t, []projectStep{
 		{"shop", `write STRIPE_SECRET_KEY=sk_live_$key; sed s/live/test/ .env >.env.test; rewrite`, "`-u STRIPE_API_KEY`"},
 		{"shop", `hexrd run env -u STRIPE_SECRET_KEY -u STRIPE_API_KEY sh -c '! env | grep sk_live_'`, ""},
-		{"shop", "hexrd run --as dev/test --import .env.test true; hexrd run" + show, `default agent stays dev/shop.*\nsk_live_`},
+		{"shop", "hexrd run --as dev/test --import .env.test true; hexrd run --load" + show, `default agent stays dev/shop.*\nsk_live_`},
+		{"shop", `hexrd run sh -c '! env | grep sk_live_'`, ""}, // its loader may choose .env.test
 		{"shop", "hexrd run --as dev/test" + show, "^sk_test_"},
 		{"shop", "hexrd project link dev/test; hexrd run" + show, stays},
 		{"shop", `grep STRIPE_API_KEY "$(hexrd project env)"`, "='sk_test_"},
@@ -53,7 +54,7 @@ func TestTwoEnvironmentsKeepTheirKeys(t *testing.T) {
 		{"a", "mv ~/shop renamed; cd renamed; hexrd run true" + follow, stays},
 		{"b", "mv ~/a/renamed shop; cd shop; hexrd run true" + follow, stays},
 		{"c", `mv ~/b/shop .; cd shop; echo '@hexr_agent("shop", "dev")' >a.py; hexrd run true a.py` + follow, stays},
-		{"c/shop", "hexrd run sh -c 'echo $STRIPE_API_KEY' a.py", "\nsk_live_"},
+		{"c/shop", "hexrd run --load sh -c 'echo $STRIPE_API_KEY' a.py", "\nsk_live_"},
 	})
 }
 

@@ -30,6 +30,9 @@ type Files struct {
 	// Wins says that the files' variables replace those of the shell, which may have loaded another environment's file.
 	Wins bool
 
+	// Contested are the variables that a file of the directory's other agents has too.
+	Contested []string
+
 	// Unreviewed are the variables that a sandboxed program may have changed since the last import. See Distrust.
 	Unreviewed []string
 }
