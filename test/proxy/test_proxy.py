@@ -143,10 +143,12 @@ def test_no_proxy(sh: Shell) -> None:
 )
 def test_nested_runs_use_the_shells_proxy(sh: Shell, inner: str) -> None:
     sh(f"printf '%s={DOWN}\\n' HTTPS_PROXY HEXRD_UPSTREAM_PROXY >more.env")
-    assert "use your shell's value" in sh("hexrd run --import more.env -- true 2>&1")
     nested = f"hexrd run --others deny -- hexrd run {inner} --"
-    assert sh(f"{nested} {OPENAI}") == "real-proxied\n"
-    assert sh(f"{nested} {DOCS}") == "keyless-proxied\n"
+    for flags in "", "--rewrite=false":
+        said = sh(f"hexrd run --import more.env {flags} -- true 2>&1")
+        assert ("use your shell's value" in said) == bool(flags), "only a stored variable overrides the shell's"
+        assert sh(f"{nested} {OPENAI}") == "real-proxied\n"
+        assert sh(f"{nested} {DOCS}") == "keyless-proxied\n"
 
 
 def test_stored_variables_choose_no_proxy(sh: Shell) -> None:
