@@ -57,6 +57,13 @@ func (l library) line() string {
 const userNames = "TRACES_PUBLIC_KEY=pk-lf-5f1c9a7e-22b4-4c0d-9e31\nSMS_ACCOUNT_SID=AC7d2e94b1c05f4a68b3e1d0c9f8a27465\n"
 
 func TestRealClients(t *testing.T) {
+	t.Run("default", func(t *testing.T) { testRealClients(t, "", "langsmith", "telegram") })
+	// Without the proxy, an import leaves those two keys readable, so `hexrd hide` must find their bindings too.
+	t.Run("stored", func(t *testing.T) { testRealClients(t, "--proxy=false --rewrite=false") })
+}
+
+// testRealClients imports a file with flags. recognized are the libraries whose keys that import hides by their prefix.
+func testRealClients(t *testing.T, flags string, recognized ...string) {
 	p := newProject(t)
 	dotenv, approvals, calls := userNames, "", `node "$TESTDATA/calls.cjs"; python "$TESTDATA/calls.py"`
 	for _, l := range libraries {
@@ -70,7 +77,7 @@ func TestRealClients(t *testing.T) {
 	plain := p.shell("set -a; . " + file + ";" + program)
 	before := p.services.take()
 
-	output := p.shell("hexrd run --import " + file + " true")
+	output := p.shell("cp " + file + " .env; hexrd run --import .env " + flags + " true")
 	report := p.shell("! hexrd hide" + approvals + program) // it refuses some approvals
 	if want := "E2B_CREDENTIAL +sent to o1.ingest.sentry.io in a request body"; !regexp.MustCompile(want).MatchString(report) {
 		t.Errorf("the report lacks %q", want)
@@ -78,7 +85,8 @@ func TestRealClients(t *testing.T) {
 	commented := userNames
 	for _, l := range libraries {
 		comment := regexp.MustCompile(`(# hexrd: .*\n) +` + l.variable()).FindStringSubmatch(report)
-		if (comment != nil) != (l.stays == "") || !regexp.MustCompile(l.variable()+".*"+l.stays).MatchString(report) {
+		isReported := (comment != nil) == (l.stays == "") && regexp.MustCompile(l.variable()+".*"+l.stays).MatchString(report)
+		if isReported == slices.Contains(recognized, l.name) {
 			t.Errorf("%s: the report has the comment %q, want the reason %q", l.name, comment, l.stays)
 		}
 		if comment != nil {
@@ -88,10 +96,13 @@ func TestRealClients(t *testing.T) {
 	}
 
 	// The second agent gets its bindings only from the comments.
-	for _, run := range []string{"hexrd run", "hexrd run --as dev/second --proxy --import " + temporaryFile(t, commented)} {
+	for _, run := range []string{"hexrd run", "hexrd run --as dev/second --import " + temporaryFile(t, commented)} {
 		p.services.take()
 		results := p.shell(run + program)
 		after, environment := p.services.take(), p.shell(run+" env")
+		if flags == "" {
+			environment += p.shell("cat .env")
+		}
 		output += report + results + p.shell("hexrd list -o json; hexrd audit query --limit 1000 -o json")
 		for _, l := range libraries {
 			if works := l.name + " works"; !strings.Contains(plain, works) || !strings.Contains(results, works) {

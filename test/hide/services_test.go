@@ -54,6 +54,7 @@ func startServices(t *testing.T, bundles []string) *services {
 		if err := syscall.Mount(file, target, "", syscall.MS_BIND, ""); err != nil {
 			t.Fatalf("%s: %v", target, err)
 		}
+		t.Cleanup(func() { _ = syscall.Unmount(target, syscall.MNT_DETACH) })
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:443")
 	if err != nil {
