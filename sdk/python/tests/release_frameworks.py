@@ -161,4 +161,5 @@ def test_each_mcp_server_gets_its_own_token(laptop: Laptop, under_hexrd: bool) -
     assert not re.search("hexr~|http://", str(orders))
     assert not re.search("ghp_real|OPENAI|of-the-shop|SPIFFE", told)
     assert laptop.received == [("ghp_real1234567890", {})]
-    assert laptop.users() == ["mcp/github"]
+    read_back = ["shop/hexrd-import"] if under_hexrd else []  # before the import rewrites .env
+    assert laptop.users() == [*read_back, "mcp/github"]
