@@ -164,16 +164,16 @@ def test_a_service_with_its_own_key_gets_no_alias(sh: Shell) -> None:
         assert {variable: value for variable, value in got[name].items() if "STRIPE" in variable} == inline
 
 
-def test_another_files_agent_is_named(sh: Shell) -> None:
+def test_a_service_gets_no_other_agents_key(sh: Shell) -> None:
     sh("echo STRIPE_SECRET_KEY=sk_live_Zq7Other4Xw9Lm2Vb8Tn > .env")
     sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} > .env.test")
     write_services(sh, "compose.yaml", web={}, tests={"env_file": [".env", ".env.test"]})
     sh("hexrd run --import .env -- true")
     sh("hexrd run --as dev/test --import .env.test -- true")
-    said = sh("hexrd project compose 2>&1")
-    [advice] = re.findall('"tests" gets the hidden keys of dev/tides, although it loads .env.test.*`(.*)`', said)
-    assert '"web"' not in said
-    assert '"tests"' not in sh(f"{advice} && hexrd project compose 2>&1")
+    said = sh("! hexrd project compose 2>&1")
+    [advice] = re.findall('"tests" loads .env.test, but would get the hidden keys of dev/tides.*`(.*)`', said)
+    sh("hexrd project compose web")
+    sh(advice)
     assert "fact-stripe" in sh(f"docker compose run tests {python(STRIPE)}")
 
 

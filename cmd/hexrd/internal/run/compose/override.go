@@ -37,6 +37,9 @@ type addition struct {
 
 // add leads a service to the front. The env_file has the CA and its hosts in hooks.Env, so `up` recreates the service when they change.
 func (o override) add(ctx context.Context, name string) error {
+	if err := o.checkAgent(name); err != nil {
+		return err
+	}
 	s, a, omitted := o.project.Services[name], o.services[name], o.omitted(name)
 	image, imageErr := imageEnvironment(ctx, cmp.Or(s.Image, o.project.Name+"-"+name))
 	fragment, envFile, err := o.front.WriteFragment(lasting.Service{
@@ -51,7 +54,6 @@ func (o override) add(ctx context.Context, name string) error {
 	a.Volumes = []map[string]any{{"type": "bind", "source": o.front.Public(), "target": lasting.MountPoint, "read_only": true}}
 	o.services[name] = a
 	o.addHost(name)
-	o.warnOfOtherAgents(name)
 	if hasPlaceholder(s.Build.Args) {
 		o.Say("warning: the build of service %q gets a placeholder, and hidden keys don't work during builds", name)
 	}
