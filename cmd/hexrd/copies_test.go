@@ -116,7 +116,7 @@ func TestDeletingAnOverride(t *testing.T) {
 	writer.says("get OWN", "", 1, "^acme$")
 }
 
-func TestImportWarnsOfRotatedKeys(t *testing.T) {
+func TestImportRefusesRotatedKeys(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
@@ -128,15 +128,18 @@ func TestImportWarnsOfRotatedKeys(t *testing.T) {
 	for scope, flags := range map[string]string{" --agent acme/plain": "", " --agent acme/hidden": " --hide -o json"} {
 		again := "import " + file + flags + scope
 		for range 3 {
-			ann.says(again, "", 0, "rotated on")
+			ann.exits(0, again, "")
 		}
 		ann.exits(0, "put PORT"+scope, "81")
 		for _, change := range []string{"rotate", "put"} {
 			ann.exits(0, change+" OPENAI_API_KEY"+scope, fresh)
-			ann.says(again+" --dry-run", "", 1, "replaces OPENAI_API_KEY, which was rotated on")
-			followWarnings(t, ann.says(again, "", 1, "rotated on"))
+			ann.exits(2, again+" --dry-run", "")
+			ann.exits(2, again, "")
+			ann.exits(0, again+" --replace", "")
+			ann.exits(0, again, "")
 		}
 	}
-	followWarnings(t, ann.says("import --from json - --replace --agent acme/plain", `{"OPENAI_API_KEY": "`+leaked+`"}`, 1, "rotated on"))
+	ann.exits(0, "put OPENAI_API_KEY --agent acme/plain", fresh)
+	ann.exits(2, "import "+file+" --agent acme/plain", "")
 	newKeyHolder(t, c, "/agent/acme/plain/main").says("get OPENAI_API_KEY", "", 1, fresh)
 }
