@@ -20,7 +20,7 @@ func TestChangedKeyDoesNotGoToALostGateway(t *testing.T) {
 		{"hidden", gateway + " --allow-host a.test; hexrd project env" + paste + "! overriding" + show, "could read the real key"},
 		{"hidden", "! hexrd project env", "could read the real key"},
 		{"hidden", "rewrite || rewrite --allow-host api.openai.com; overriding" + show, "add --allow-host api.openai.com. Nothing was imported.*" + public},
-		{"readable", gateway + paste + "overriding" + show, `\[new` + watchedKey + ` \]\n$`},
+		{"readable", gateway + paste + "! overriding" + show, "could read the real key"},
 		{"readable", "rewrite; overriding" + show, public},
 		{"leaving", gateway + paste + "rewrite --rewrite=false; hexrd run sh -c" + show, public},
 		{"keyless", `write "OPENAI_API_KEY=\nOPENAI_BASE_URL=http://localhost:11434/v1"; rewrite` + paste + "rewrite; overriding" + show, public},
