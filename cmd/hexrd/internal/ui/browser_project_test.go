@@ -135,7 +135,7 @@ func (b *browser) seeRow(cell, other string) {
 // TestInABrowserInAProject runs a developer's first six commands, and then uses the console that the last one opens.
 func TestInABrowserInAProject(t *testing.T) {
 	p, allRight := newProject(t), strings.Repeat("the right key\n", len(services))
-	p.hexrd("run --import .env --proxy -- python3 agent.py", "", allRight)
+	p.hexrd("run --import .env --rewrite=false -- python3 agent.py", "", allRight) // the console shows only stored secrets
 	p.hexrd("list", "", "hidden from the program")
 	p.hexrd("put OPENAI_API_KEY", secretValue+"OPENAI_API_KEY", "api.openai.com")
 	p.hexrd("delete TAVILY_API_KEY", "", "TAVILY_API_KEY")
@@ -199,7 +199,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.click("button", "Rotate to this value")
 	b.see("p", "Rotated.")
 	p.hexrd("run -- printenv DATABASE_URL", "", "shop:rotated@")
-	p.hexrd("run --import .env -- printenv DATABASE_URL", "", "shop:hunter2@")
+	p.hexrd("run --import .env --replace -- printenv DATABASE_URL", "", "shop:hunter2@")
 	if rows := p.hexrd("dev exec "+devAuditor+" -- "+testcluster.Program(t)+" audit query --operation put", "", "ACME_KEY"); strings.Contains(rows, probeAgent) {
 		t.Errorf("the probe ran without a click:\n%s", rows)
 	}
