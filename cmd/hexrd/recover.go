@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,9 +69,7 @@ func (d *directories) Set(dir string) error {
 
 func confirmed(cmd *cobra.Command) bool {
 	endBySignal()
-	_, _ = fmt.Fprint(cmd.OutOrStdout(), "Type yes to continue: ")
-	line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-	return strings.TrimSpace(line) == "yes"
+	return confirm(cmd.InOrStdin(), cmd.OutOrStdout(), "continue")
 }
 
 func compareSurvivors(out io.Writer, dirs []string) error {

@@ -30,7 +30,7 @@ type Files struct {
 	// Wins says that the files' variables replace those of the shell, which may have loaded another environment's file.
 	Wins bool
 
-	// Contested are the variables that a file of the directory's other agents has too.
+	// Contested are the variables that a file of the directory's other agents has too. It is empty if hexrd loads the files.
 	Contested []string
 
 	// Unreviewed are the variables that a sandboxed program may have changed since the last import. See Distrust.

@@ -17,9 +17,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/fault"
 )
 
-// stagedSuffix names the new file until it replaces the old one.
-const stagedSuffix = ".hexrd-new"
-
 // Lock waits until no other import or restore runs in the dev cluster. Two at once could give a file the other's placeholders.
 func Lock(ctx context.Context, devDir string) (io.Closer, error) {
 	return durable.Await(ctx, durable.Lock, filepath.Join(devDir, "import.lock"))
@@ -28,7 +25,7 @@ func Lock(ctx context.Context, devDir string) (io.Closer, error) {
 // Replace replaces a file atomically, or the one that it links to. It fails if the file no longer holds before.
 func Replace(file string, before, after []byte) error {
 	file = dev.RealPath(file)
-	defer func() { _ = os.Remove(file + stagedSuffix) }()
+	defer func() { _ = os.Remove(file + durable.Unfinished) }()
 	if err := stage(file, after); err != nil {
 		return err
 	}
@@ -36,7 +33,7 @@ func Replace(file string, before, after []byte) error {
 	if now, err := os.ReadFile(file); err != nil || !bytes.Equal(now, before) {
 		return dotenv.ErrChanged
 	}
-	if err := os.Rename(file+stagedSuffix, file); err != nil {
+	if err := os.Rename(file+durable.Unfinished, file); err != nil {
 		return err
 	}
 	fault.Point("rewrite-replaced")
@@ -48,8 +45,8 @@ func stage(file string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	_ = os.Remove(file + stagedSuffix) // a killed process may have left it
-	return createLike(info, file+stagedSuffix, data)
+	_ = os.Remove(file + durable.Unfinished) // a killed process may have left it
+	return createLike(info, file+durable.Unfinished, data)
 }
 
 // createLike writes a new file with another's owner, group and mode.
@@ -77,7 +74,7 @@ func CheckReplaceable(file string) error {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && stat.Nlink > 1 {
 		return errors.New("it has another hard link, which would keep the real keys: make that a symbolic link")
 	}
-	defer func() { _ = os.Remove(file + stagedSuffix) }()
+	defer func() { _ = os.Remove(file + durable.Unfinished) }()
 	if err := stage(file, nil); err != nil {
 		return fmt.Errorf("hexrd cannot write a file like it beside it: %w", err)
 	}

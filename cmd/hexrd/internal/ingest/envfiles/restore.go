@@ -22,6 +22,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -85,7 +86,7 @@ func (r restorer) restore(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	case missing:
-		err = create(file, after)
+		err = durable.Create(file, bytes.NewReader(after))
 		name += ", which was gone and now is as of its last import"
 	case bytes.Equal(before, after):
 		return nil
@@ -96,15 +97,6 @@ func (r restorer) restore(ctx context.Context, name string) error {
 		r.log.Say("restored %s", hexrv1.Printable(name))
 	}
 	return err
-}
-
-func create(file string, data []byte) error {
-	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // withKeys returns the bytes of a file with its keys, and without hexrd's markers.

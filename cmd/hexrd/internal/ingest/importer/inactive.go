@@ -112,7 +112,7 @@ func (p planner) retire(ctx context.Context, w *rewrite, plan *Plan) error {
 	missing := p.otherFiles().Missing
 	lost := slices.DeleteFunc(p.imported.Parts(), func(part dotenv.Part) bool { return !slices.Contains(missing, part.At.File) })
 	for _, part := range slices.Concat(p.env.Parts(), lost) {
-		isLost := slices.Contains(lost, part)
+		isLost := slices.Contains(missing, part.At.File)
 		for _, found := range p.secrets().Placeholders(part.Text) {
 			e, old := plan.find(found.Name), found.Key
 			if old == nil || found.IsInactive() || !p.rewrites(part.At) && !isLost || !p.changesKey(e) || !p.rewrites(e.At) {

@@ -36,9 +36,11 @@ var ignoreProxy = []string{"java", "mvn", "mvnw", "gradle", "gradlew", "wrangler
 
 // CannotUseProxy reports whether a command clearly starts a program that reaches the broker only through base URLs.
 func CannotUseProxy(command []string) bool {
-	name := Name(command)
-	if runtime.GOOS != "darwin" || len(command) == 0 || slices.Contains(ignoreProxy, name) {
-		return slices.Contains(ignoreProxy, name)
+	if slices.Contains(ignoreProxy, Name(command)) {
+		return true
+	}
+	if runtime.GOOS != "darwin" || len(command) == 0 {
+		return false
 	}
 	path, _ := exec.LookPath(command[0]) // Go asks macOS to verify certificates, and the go command is such a program too
 	_, err := buildinfo.ReadFile(path)
