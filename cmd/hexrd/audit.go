@@ -30,9 +30,10 @@ func newAuditCommand() *cobra.Command {
 }
 
 const (
-	timeUsage  = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
-	sinceUsage = "only rows at or after this time: " + timeUsage
-	untilUsage = "only rows before this time, written as for --since; a date means the start of that day"
+	timeUsage   = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
+	callerUsage = "a person's email address, " + subjectUsage
+	sinceUsage  = "only rows at or after this time: " + timeUsage
+	untilUsage  = "only rows before this time, written as for --since; a date means the start of that day"
 )
 
 const auditPageRows = 1000
@@ -83,7 +84,7 @@ func newAuditQueryCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&since, "since", "", sinceUsage)
 	f.StringVar(&until, "until", "", untilUsage)
-	f.StringVar(&req.Caller, "caller", "", subjectUsage)
+	f.StringVar(&req.Caller, "caller", "", callerUsage)
 	f.StringVar(&req.Path, "path", "", "full path of a secret, such as api-keys/openai; a prefix matches only list calls for that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
@@ -153,14 +154,14 @@ func newAuditTailCommand() *cobra.Command {
 				req.From = &n
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-				if req.Caller, err = clusterDomain(ctx, c).subject(req.GetCaller()); err != nil {
+				if req.Caller, err = clusterDomain(ctx, c).auditCaller(req.GetCaller()); err != nil {
 					return err
 				}
-				t := outputOf(cmd).table(auditHead)
+				t, shows := outputOf(cmd).table(auditHead), rowFilter(cmd)
 				err = t.end() // prints the header at once
 				if err == nil {
 					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error {
-						if showsRow(cmd, r) {
+						if shows(r) {
 							auditRow(t, r, calledDevDir(cmd) != "")
 						}
 						return t.end()
@@ -173,7 +174,7 @@ func newAuditTailCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&req.Caller, "caller", "", subjectUsage)
+	cmd.Flags().StringVar(&req.Caller, "caller", "", callerUsage)
 	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show; -1 shows only new rows")
 	return cmd
 }

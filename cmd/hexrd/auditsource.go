@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -77,7 +78,7 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 // checkQuery refuses a query that no row can match, before the trust domain is known.
 func checkQuery(req *hexrv1.QueryRequest) (err error) {
 	req = proto.CloneOf(req)
-	if req.Caller, err = knownDomain("example").subject(req.GetCaller()); err == nil {
+	if req.Caller, err = knownDomain("example").auditCaller(req.GetCaller()); err == nil {
 		_, err = req.Query()
 	}
 	return err
@@ -105,7 +106,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 			if err != nil {
 				return err
 			}
-			if req.Caller, err = archiveDomain(ctx, from).subject(req.GetCaller()); err != nil {
+			if req.Caller, err = archiveDomain(ctx, from).auditCaller(req.GetCaller()); err != nil {
 				return err
 			}
 			what := "the archive"
@@ -119,7 +120,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 				searched.Clear()
 			}
 			cmd.PrintErrf("%s ends with row %d, recorded at %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
-			return show(searched.archived(from.Query(ctx, req), last.Index+1))
+			return show(shownRows(cmd, searched.archived(from.Query(ctx, req), last.Index+1)))
 		})
 	}
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
@@ -127,13 +128,13 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 		if err != nil {
 			return err
 		}
-		if req.Caller, err = clusterDomain(ctx, c).subject(req.GetCaller()); err != nil {
+		if req.Caller, err = clusterDomain(ctx, c).auditCaller(req.GetCaller()); err != nil {
 			return err
 		}
 		if status.GetEpoch() != "" {
 			cmd.PrintErrln("this cluster was recovered or restored (see its cluster.recover row): any rows lost then exist only in an earlier archive, if you kept one")
 		}
-		return show(clusterRows(ctx, cmd, c, req, searched))
+		return show(shownRows(cmd, clusterRows(ctx, cmd, c, req, searched)))
 	})
 }
 
@@ -152,7 +153,7 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 				cmd.PrintErrf("the nodes removed the rows before %d: add --archive PLACE to search them\n", n)
 			}
 			for _, r := range page.GetRows() {
-				if showsRow(cmd, r) && !yield(r, nil) {
+				if !yield(r, nil) {
 					return
 				}
 			}
@@ -164,9 +165,27 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 	}
 }
 
-// showsRow reports whether an audit command includes a row. In a project, those are the calls of its agents and the calls on their
-// secrets, unless --caller selects others.
-func showsRow(cmd *cobra.Command, r *hexrv1.AuditRow) bool {
-	agents := called(cmd).ProjectAgents
-	return len(agents) == 0 || cmd.Flags().Changed("caller") || caller.Concerns(r, agents)
+// shownRows filters rows with rowFilter.
+func shownRows(cmd *cobra.Command, rows iter.Seq2[*hexrv1.AuditRow, error]) iter.Seq2[*hexrv1.AuditRow, error] {
+	shows := rowFilter(cmd)
+	return func(yield func(*hexrv1.AuditRow, error) bool) {
+		for r, err := range rows {
+			if (err != nil || shows(r)) && !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// rowFilter selects the rows that a node cannot select: a person's, or else a project's. Those of a project are the calls of its agents
+// and the calls on their secrets, unless --caller selects others.
+func rowFilter(cmd *cobra.Command) func(*hexrv1.AuditRow) bool {
+	given, agents := cmd.Flag("caller").Value.String(), called(cmd).ProjectAgents
+	if person := personNamed(given); person.Value != "" {
+		return func(r *hexrv1.AuditRow) bool {
+			p, _, _ := oidcid.ParsePerson(r.GetCaller())
+			return p.Claim == person.Claim && p.Value == person.Value
+		}
+	}
+	return func(r *hexrv1.AuditRow) bool { return len(agents) == 0 || given != "" || caller.Concerns(r, agents) }
 }

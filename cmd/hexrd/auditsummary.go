@@ -58,7 +58,7 @@ neither new uses nor unused secrets.`,
 	archived.add(cmd)
 	cmd.Flags().StringVar(&since, "since", "7d", sinceUsage)
 	cmd.Flags().StringVar(&until, "until", "", untilUsage)
-	cmd.Flags().StringVar(&caller, "caller", "", subjectUsage)
+	cmd.Flags().StringVar(&caller, "caller", "", callerUsage)
 	cmd.Flags().BoolVar(&windowOnly, "window-only", false, "read no rows before --since; faster, but omits NEW and unused secrets")
 	return cmd
 }

@@ -45,6 +45,9 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 		Class: cmp.Or(caller.Class(cmd.Annotations[classKey]), caller.Operator), UsesProject: cmd.Annotations[projectKey] != "",
 		Log: cmd.ErrOrStderr(), Version: version(), Context: get("context"), AuditedTenant: tenantOfSubject(get("caller")),
 	}
+	if cmd.Flags().Lookup("tenant") == nil { // its --agent, if any, names no scope
+		cfg.Secret.Owner = ""
+	}
 	cfg.Secret.AllScopes, _ = cmd.Flags().GetBool("all-scopes")
 	if cfg.Secret.AllScopes && !namesScope(cmd) { // an agent may not, and an operator must name a tenant
 		cfg.Class = caller.Provisioner
@@ -55,7 +58,8 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Flags.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
-	return cfg, nil
+	err := chooseAgent(cmd, &cfg)
+	return cfg, err
 }
 
 type callerKey struct{}

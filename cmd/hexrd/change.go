@@ -19,7 +19,7 @@ func newDeleteCommand() *cobra.Command {
 			}
 			defer warnOfCovered(ctx, cmd, c, resp.GetPath(), resp.GetScope())
 			defer warnOfSurvivors(ctx, cmd, c, resp.GetPath(), scope)
-			undelete := "hexrd undelete " + resp.GetPath()
+			undelete := "hexrd undelete " + resp.GetPath() + repeatFlags(cmd, "as")
 			if shortScope(resp.GetScope()) == projectOf(cmd) {
 				return o.one(resp, "%s: deleted; to restore it, run `%s`", resp.GetPath(), undelete)
 			}

@@ -48,7 +48,7 @@ var serviceAccount = map[string]string{"gcp": "service_account", "openai": "serv
 
 func newCloudCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "cloud", Short: "Give agents short-lived tokens for cloud roles instead of keys"}
-	cmd.AddCommand(needs(caller.Provisioner, newCloudPutCommand()), needs(caller.Agent, newCloudTokenCommand()))
+	cmd.AddCommand(needs(caller.Provisioner, changes(newCloudPutCommand())), needs(caller.Agent, newCloudTokenCommand()))
 	return cmd
 }
 

@@ -77,6 +77,7 @@ func (c *connection) readClientSecret() error {
 	if err != nil {
 		return fmt.Errorf("client secret: %w", err)
 	}
+	warnOfDoubt(c.cmd, secret)
 	c.oauth.ClientSecret = string(secret)
 	return nil
 }

@@ -59,5 +59,6 @@ CMD's, unless an approved key could not be hidden.`,
 	f.StringVar(&o.As, "as", "", "dev cluster identity to run as, like in 'hexrd run'")
 	f.BoolVar(&noSandbox, "no-sandbox", false, "watch the program although its project has a sandbox, which does not apply")
 	addGuessableFlag(cmd, &o.Guessable)
+	acceptAgentForAs(cmd)
 	return cmd
 }

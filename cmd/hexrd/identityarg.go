@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 const subjectUsage = "TENANT/AGENT[/PROCESS], agent/TENANT, a SPIFFE ID, or its path such as /hexr/operator/ann"
@@ -68,6 +69,23 @@ func (d trustDomain) subject(given string) (string, error) {
 		return "agent/" + given, nil
 	}
 	return d.id(given)
+}
+
+// auditCaller is subject for --caller. A person has several IDs, and a node filters by only one, so rowFilter selects their rows.
+func (d trustDomain) auditCaller(given string) (string, error) {
+	if personNamed(given).Value != "" {
+		return "", nil
+	}
+	return d.subject(given)
+}
+
+// personNamed returns the person with an email address or a sub:SUBJECT, without trust domain and issuer. Its Value is empty for other names.
+func personNamed(name string) oidcid.Person {
+	if sub, ok := strings.CutPrefix(name, "sub:"); ok {
+		return oidcid.Person{Claim: "sub", Value: sub}
+	}
+	address, _ := oidcid.Email(name)
+	return oidcid.Person{Claim: "email", Value: address}
 }
 
 // namesPerson reports an email address, or the ID of one without a class. No caller has either, so a block would miss its target.

@@ -24,7 +24,8 @@ func newImportCommand() *cobra.Command {
 is already brokered stays brokered, and the output lists its hosts.
 
 With --hide, a provisioner also hides the keys of known services, and those with a "# hexrd:"
-comment, behind a broker. On your own machine, use "hexrd run --import" instead.
+comment, behind a broker. If a provisioner imports a new key of a known service, it must choose
+--hide or --hide=false. On your own machine, use "hexrd run --import" instead.
 
   hexrd import --hide .env --agent acme/bot
 
@@ -51,7 +52,7 @@ skips those that exist, so you can run the command again after an interruption:
 	}
 	addScopeFlags(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&flags.hide, "hide", false, "hide the keys that a broker can send, as a provisioner")
+	f.BoolVar(&flags.hide, "hide", false, "hide the keys that a broker can send, as a provisioner; --hide=false lets agents read them")
 	addProxyFlag(cmd, &flags.proxy, "with --hide: the mode of 'hexrd run'; --proxy=false leaves the keys that need the proxy readable (default: --proxy)")
 	f.StringSliceVar(&flags.allowedHosts, "allow-host", nil, "with --hide: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
@@ -112,13 +113,13 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 // withPlan checks entries against the command's cluster and scope.
 func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config, do func(context.Context, *client.Client, *importer.Plan) error) error {
 	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
-		cfg.Scope, cfg.DevDir = scope, calledDevDir(cmd)
-		if !cmd.Flags().Changed("agent") { // that names the agent, as --as does for a run
-			cfg.Outer = called(cmd).Outer
-		}
+		cfg.Scope, cfg.DevDir, cfg.Outer = scope, calledDevDir(cmd), called(cmd).Outer
 		plan := importer.NewPlan(entries, cfg)
 		if err := plan.Check(ctx, c); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		if len(plan.ReadableKeys) > 0 && !cmd.Flags().Changed("hide") {
+			return askToHide(cmd, plan)
 		}
 		return errors.Join(do(ctx, c, plan), recorderOf(cmd).Import(ctx, plan.Entries...))
 	})

@@ -8,8 +8,9 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
-	"github.com/hexrdev/hexrd/internal/shell"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // importHidden is `hexrd run --import` for a provisioner of any cluster.
@@ -40,17 +41,18 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 	})
 }
 
-// callerFlags returns the flags that give a recommended command this one's cluster and identity.
-func callerFlags(cmd *cobra.Command) string {
-	return repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
-}
-
-// repeatFlags returns those of the named flags that were given, for the end of a command that the user may paste.
-func repeatFlags(cmd *cobra.Command, names ...string) (text string) {
-	for _, name := range names {
-		if cmd.Flags().Changed(name) {
-			text += " --" + name + " " + shell.Word(cmd.Flag(name).Value.String())
-		}
+// askToHide refuses an import that would store known keys readable. hexrd cannot choose, because the cluster may have no broker.
+func askToHide(cmd *cobra.Command, plan *importer.Plan) error {
+	var paths []string
+	for _, e := range plan.ReadableKeys {
+		paths = append(paths, e.Path)
 	}
-	return text
+	hide := "run `" + commandLine(cmd) + " --hide`"
+	if cmd.Flags().Changed("from") || cmd.Flags().Changed("prefix") { // --hide does not support those
+		first := plan.ReadableKeys[0]
+		flags, _ := hidingFlags(plan.Variable(first))
+		hide = "first store each as in `hexrd put " + first.Path + flags + repeatFlags(cmd, scopeFlags...) + callerFlags(cmd) + "`"
+	}
+	return exit.Usagef("every agent in this scope could read %s, so nothing was imported. To hide such keys behind a broker, %s. "+
+		"To let agents read them, run `%s --hide=false`", notice.ShortList(paths), hide, commandLine(cmd))
 }

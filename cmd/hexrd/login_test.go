@@ -38,7 +38,9 @@ func addProvider(c *testcluster.Cluster, p *oidctest.Provider) string {
 
 func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 	testpace.Costly(t)
-	_, operator, ann := startCompany(t)
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	_, operator, ann := companyOf(t, c)
 	operator.want("hexrd user add ann@acne.com --operator", exit.Usage, "not an --email-domain")
 	operator.want("hexrd user add ann@acme.com --auditor .", exit.Usage, "name of a tenant")
 	operator.want("hexrd user add ANN@acme.com --provisioner acme", 0, "")
@@ -65,6 +67,13 @@ func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 	_ = watch.Wait()
 	ann.want("hexrd list --agent acme/bot", exit.Denied, "UNKNOWN_IDENTITY")
 	operator.want("hexrd user remove ann@acme.com", exit.NotFound, "no such person")
+
+	// Her address still finds the rows of all her classes, and nobody else's.
+	const callers = " | awk 'NR > 1 { print $5 }' | sed 's/.*acme.com//' | sort -u | xargs"
+	operator.certificate(c, "auditor", "/hexr/auditor/al")
+	const query = "HEXR_CONTEXT= hexrd audit query --addr $ADDR --cert auditor/cert.pem --key auditor/key.pem --bundle ca.pem --outcome granted --caller "
+	operator.want(query+"Ann@acme.com"+callers, 0, "^/auditor/acme /operator /provisioner/acme\n$")
+	operator.want(query+"bob@acme.com"+callers, 0, "^\n$")
 }
 
 func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {

@@ -45,6 +45,7 @@ A variable such as BASH_ENV runs code as you. Stop the program and check each va
 		},
 	}
 	cmd.Flags().StringVar(&as, "as", "", "accept what TENANT/AGENT[/ROLE] reads (default: this directory's agent)")
+	acceptAgentForAs(cmd)
 	return cmd
 }
 

@@ -43,7 +43,7 @@ func readBoundValue(cmd *cobra.Command, b *hexrv1.Binding, file string) (*hexrv1
 	}
 	switch b.GetExchange().GetKind() {
 	case hexrv1.Exchange_KIND_UNSPECIFIED:
-		b, err = targets.ForValue(string(value), b, nil)
+		b, err = targets.ForValue(strings.TrimSpace(string(value)), b, nil)
 	case hexrv1.Exchange_GITHUB_APP:
 		_, err = credential.ParseAppKey(value)
 	case hexrv1.Exchange_REFRESH_TOKEN:
@@ -91,7 +91,7 @@ func putClientSecret(cmd *cobra.Command, path string) error {
 		err = errors.New("without --broker, --client-secret-file takes no value on standard input: to store a new refresh token, repeat all the original flags")
 	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Changed && !slices.Contains([]string{"client-secret-file", "scope", "agent", "tenant"}, f.Name) {
+		if f.Changed && !slices.Contains([]string{"client-secret-file", "scope", "agent", "tenant", "as"}, f.Name) {
 			err = fmt.Errorf("without --broker, --client-secret-file replaces only the client secret of a stored grant: remove --%s", f.Name)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
@@ -25,7 +26,7 @@ func hideKnownKey(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, 
 	if visibility.Judge(*v).Preset.Name == "" {
 		return nil, nil
 	}
-	decided := cmd.Flags().Changed("broker") || repeatFlags(cmd, "agent", "tenant", "scope") != "" // other agents or roles may need to read it
+	decided := namesScope(cmd) && cmd.Flag("agent").Value.String() != projectOf(cmd) // other agents or roles may need to read it
 	v.Stored = map[string]string{}
 	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
@@ -61,14 +62,39 @@ func hideKnownKey(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, 
 // proxyModeOf returns the mode of the project in which a command runs.
 func proxyModeOf(cmd *cobra.Command) devproject.ProxyMode {
 	w, _ := caller.LoadWorkplace() // the command has found its project with it
-	p, _ := w.Nearest().Of(projectOf(cmd))
-	return p.ProxyMode()
+	return w.ProjectOf(projectOf(cmd)).ProxyMode()
 }
 
 // fitsPreset reports whether `--broker SERVICE` is right for a variable.
 func fitsPreset(v visibility.Variable, service presets.Service) bool {
 	named, _ := presets.Of(v.Name)
 	return named.IsPublic() && service.Name != "" && presets.Misdirected(service.Binding(), v.Beside, os.Getenv) == nil
+}
+
+// hidingFlags returns the flags of a put that hides a known service's key, after a space. They are empty for any other variable.
+func hidingFlags(v visibility.Variable) (flags string, needsProxy bool) {
+	switch service := visibility.Judge(v).Preset; {
+	case service.Name == "":
+		return "", false
+	case fitsPreset(v, service):
+		return " --broker " + service.Name, service.NeedsProxyIn(v.Name)
+	default:
+		return " --broker custom --to https://HOST" + targets.PlaceFlag(service.Targets[0]), true
+	}
+}
+
+// askForBinding refuses a provisioner's put that would store a known service's new key readable. hexrd cannot choose for it, because
+// the cluster may have no broker. An agent cannot hide a key, so it has nothing to choose.
+func askForBinding(ctx context.Context, cmd *cobra.Command, c *client.Client, v visibility.Variable) error {
+	flags, _ := hidingFlags(v)
+	if flags == "" {
+		return nil
+	}
+	if who, err := calls.WhoAmI(ctx, c); err != nil || who.GetClass() != "provisioner" {
+		return err
+	}
+	return exit.Usagef("every agent in this scope could read %s, so nothing was stored. To hide the key behind a broker, run `%s%s`. "+
+		"To let agents read it, run `%[2]s --broker none`", v.Name, commandLine(cmd), flags)
 }
 
 // suggestBroker tells whoever has put a known service's key as a plain secret how to hide it.
@@ -80,22 +106,18 @@ func suggestBroker(cmd *cobra.Command, v visibility.Variable, resp *hexrv1.PutRe
 	if warning := visibility.HidingWarning(v.Name, resp.GetBinding()); warning != "" {
 		cmd.PrintErrln("hexrd:", warning)
 	}
-	service := visibility.Judge(v).Preset
-	if service.Name == "" || resp.GetBinding() != nil {
+	flags, needsProxy := hidingFlags(v)
+	if flags == "" || resp.GetBinding() != nil || cmd.Flags().Changed("hide") {
 		return
 	}
-	fits := fitsPreset(v, service)
-	put := "hexrd put " + resp.GetPath() + " --broker " + service.Name
-	if !fits {
-		put = "hexrd put " + resp.GetPath() + " --broker custom --to https://HOST" + targets.PlaceFlag(service.Targets[0])
-	}
+	put := "hexrd put " + resp.GetPath() + flags + repeatFlags(cmd, "as")
 	if !strings.HasSuffix(resp.GetScope(), "/agent/"+projectOf(cmd)+"/*") {
 		put += " --scope '" + resp.GetScope() + "'" + repeatFlags(cmd, "context")
 	}
 	how := "run `" + put + "`"
 	if projectOf(cmd) == "" {
 		how = "a provisioner runs `" + put + "`, or imports a .env with --hide"
-	} else if needsProxy := !fits || service.NeedsProxyIn(v.Name); needsProxy && !proxyModeOf(cmd).Proxies() {
+	} else if needsProxy && !proxyModeOf(cmd).Proxies() {
 		how += ", and start your program with `hexrd run --proxy`"
 	}
 	cmd.PrintErrf("hexrd: agents can read %s. To hide it, %s\n", resp.GetPath(), how)

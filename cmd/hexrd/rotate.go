@@ -71,6 +71,9 @@ overdue secrets; a provisioner adds --all-scopes.`,
 				if err != nil {
 					return err
 				}
+				if opts.Value, err = fitValue(cmd, opts.Value, old.GetBinding()); err != nil {
+					return err
+				}
 				if opts.Generate, err = calls.UnlessFields(ctx, c, old, callerFlags(cmd), opts.Generate); err != nil {
 					return err
 				}

@@ -139,3 +139,26 @@ func TestJWTWithoutWorkloadAPI(t *testing.T) {
 		}
 	}
 }
+
+// TestErrorsRepeatNoValue: a key that the user passes as an argument must not reach a terminal's scrollback or a CI log.
+func TestErrorsRepeatNoValue(t *testing.T) {
+	t.Parallel()
+	const key = "Xk29fjs"
+	for _, value := range []string{"-----BEGIN KEY-----\n" + key, "-" + key, "--" + key, "--=" + key, "-o" + key, "-h" + key, "--value=" + key, "sk-" + key} {
+		for _, command := range []string{"put KEY", "rotate KEY", "get KEY", "status", "audit", ""} {
+			var said strings.Builder
+			code := execute(t.Context(), append(strings.Fields(command), value), strings.NewReader(""), &said, &said)
+			if code != exit.Usage || strings.Contains(said.String(), key[1:]) {
+				t.Errorf("hexrd %s %q: exit code %d, %s", command, value, code, &said)
+			}
+		}
+	}
+	for args, want := range map[string]string{
+		"put KEY --brokr openai": "--brokr", "put KEY --expire=1h": "--expire", "put KEY -file key": "-file with two dashes", "put KEY -x": "-x", "stauts": "stauts",
+	} {
+		var said strings.Builder
+		if code := execute(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exit.Usage || !strings.Contains(said.String(), want) {
+			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
+		}
+	}
+}

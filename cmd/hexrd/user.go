@@ -51,12 +51,7 @@ var tenantName = lazyregexp.New(`^[\w.-]{1,63}$`)
 
 // parse returns the classes, and the person without trust domain and issuer.
 func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ error) {
-	p.Claim = "email"
-	p.Value, _ = oidcid.Email(name)
-	if sub, ok := strings.CutPrefix(name, "sub:"); ok {
-		p.Claim, p.Value = "sub", sub
-	}
-	if p.Value == "" {
+	if p = personNamed(name); p.Value == "" {
 		return p, nil, exit.Usagef("name the person by an ASCII email address, or as sub:SUBJECT")
 	}
 	for class, tenants := range map[string][]string{"provisioner": u.provisioner, "auditor": u.auditor} {

@@ -13,9 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -40,9 +44,6 @@ func readValue(cmd *cobra.Command, fileFlag, file string) (value []byte, err err
 	}
 	if value = client.WithoutNewline(withoutMark(value)); len(value) == 0 && file != os.DevNull {
 		return nil, exit.Usagef("the value is empty, so nothing was changed: check the command's input, or use %s %s to store an empty value", fileFlag, os.DevNull)
-	}
-	if doubt := doubtAbout(value); doubt != "" {
-		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
 	}
 	return value, nil
 }
@@ -93,6 +94,24 @@ func withoutMark(value []byte) []byte {
 		return text
 	}
 	return value
+}
+
+// fitValue prepares a value for its binding, which is nil for a readable value. No header can carry spaces around a key, so it trims them.
+func fitValue(cmd *cobra.Command, value []byte, b *hexrv1.Binding) ([]byte, error) {
+	if targets.IsHTTPKey(b) {
+		if value = bytes.TrimSpace(value); visibility.IsWord(string(value)) {
+			return nil, exit.Usagef("the value can't be hidden: %s. Nothing was changed. To let agents read it, run `hexrd put %s --broker none%s`",
+				visibility.WordRule, shell.Word(cmd.Flags().Arg(0)), repeatFlags(cmd, "scope", "agent", "tenant", "file")+callerFlags(cmd))
+		}
+	}
+	warnOfDoubt(cmd, value)
+	return value, nil
+}
+
+func warnOfDoubt(cmd *cobra.Command, value []byte) {
+	if doubt := doubtAbout(value); doubt != "" {
+		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
+	}
 }
 
 // doubtAbout names what an editor or a paste may have added to a value, or returns "".

@@ -34,6 +34,11 @@ var (
 		Name:  "projects.json",
 		Fresh: Delete, Backup: Copy, Restore: Replace, Forget: Delete,
 	}
+	// Forgotten has the entries that `hexrd project forget` has removed. They keep other directories from those agents' secrets.
+	Forgotten = Kind{
+		Name:  "forgotten.json",
+		Fresh: Delete, Backup: Copy, Restore: Replace,
+	}
 	// LastRuns has the agent of each directory in which a program ran without a project.
 	LastRuns = Kind{
 		Name: "last-runs", Files: []string{"*/agent"}, prefix: byDirectory,
@@ -82,7 +87,7 @@ var (
 // Table has every kind. Tests fail for a file that it lacks.
 var Table = []Kind{
 	CA, Bundle, Cluster, Issuer, Nodes, Staged, Replaced,
-	Projects, LastRuns, Receipts, Quarantine, Fronts, Sandboxes, Originals,
+	Projects, Forgotten, LastRuns, Receipts, Quarantine, Fronts, Sandboxes, Originals,
 
 	// These belong to no project, and hold none of the cluster's secrets.
 	{Name: "*.lock"},

@@ -34,6 +34,17 @@ func list(ctx context.Context, c *client.Client, o client.ListOptions) ([]*hexrv
 	})
 }
 
+// First returns the first secret of a list, or nil.
+func First(ctx context.Context, c *client.Client, o client.ListOptions) (*hexrv1.SecretInfo, error) {
+	o.PageSize = 1
+	return Patiently(ctx, func() (*hexrv1.SecretInfo, error) {
+		for s, err := range c.List(ctx, o) {
+			return s, err
+		}
+		return nil, nil
+	})
+}
+
 // Get reads a secret's current version.
 func Get(ctx context.Context, c *client.Client, path string) (client.Secret, error) {
 	return Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, path) })

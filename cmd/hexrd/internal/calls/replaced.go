@@ -27,12 +27,7 @@ func Replaced(ctx context.Context, c *client.Client, path, scope string) (*hexrv
 		}
 	}
 	// Describe would leave a refusal in the audit for every new secret. A path sorts before all others that start with it.
-	first, err := Patiently(ctx, func() (*hexrv1.SecretInfo, error) {
-		for s, err := range c.List(ctx, client.ListOptions{Prefix: path, Scope: scope, PageSize: 1}) {
-			return s, err
-		}
-		return nil, nil
-	})
+	first, err := First(ctx, c, client.ListOptions{Prefix: path, Scope: scope})
 	if first.GetPath() != path || first.GetDestroyed() {
 		return nil, err
 	}
@@ -53,4 +48,24 @@ func UnlessFields(ctx context.Context, c *client.Client, old *hexrv1.SecretInfo,
 		return nil, cmp.Or(err, refusal)
 	}
 	return func(context.Context) ([]byte, error) { return nil, refusal }, nil
+}
+
+// InheritedBinding returns the binding that a provisioner's put would inherit from a secret at path, even a deleted one, in a full
+// scope or a broader one. It returns nil for an agent, and after an error, which leaves the binding to the cluster.
+func InheritedBinding(ctx context.Context, c *client.Client, path, scope string) *hexrv1.Binding {
+	if who, _ := WhoAmI(ctx, c); who.GetClass() != "provisioner" || scope == "" {
+		return nil
+	}
+	for _, scope := range ScopeAndBroader(scope) {
+		s, err := First(ctx, c, client.ListOptions{Prefix: path, Scope: scope, IncludeDeleted: true})
+		if err != nil || s.GetPath() == path && DecidesBinding(s) {
+			return s.GetBinding()
+		}
+	}
+	return nil
+}
+
+// DecidesBinding reports whether a put in a secret's scope, or in a narrower one, inherits that secret's binding or its lack of one.
+func DecidesBinding(s *hexrv1.SecretInfo) bool {
+	return s.GetBinding() != nil || IsLive(s) && s.GetByProvisioner()
 }

@@ -3,23 +3,25 @@ package devproject
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
-// LeftBehind is a monorepo's app that has a project in another checkout, and none in this one. It inherits the agent of this
+// LeftBehind is a monorepo's app that has a project in another checkout, and none in this one. It would inherit the agent of this
 // checkout's root. hexrd does not link it unasked, because that would give the directory secrets that the user has not named.
 type LeftBehind struct {
 	Dir   string  // of the app, in this checkout
 	Other Project // the app's default in the other checkout
 }
 
-// LeftBehind returns the apps below root that have a project below another directory of root's agent.
-func (ps Projects) LeftBehind(root Project) (apps []LeftBehind) {
+// LeftBehind returns the apps below root that have a project below another directory of root's agent. That
+// directory's own project may be among the forgotten ones.
+func (ps Projects) LeftBehind(root Project, forgotten Projects) (apps []LeftBehind) {
 	explicit, seen := ps.Explicit(), map[string]bool{}
-	for _, otherRoot := range explicit {
+	for _, otherRoot := range slices.Concat(explicit, forgotten) {
 		if otherRoot.Agent != root.Agent || isBoundary(otherRoot.Path()) {
 			continue
 		}
@@ -39,11 +41,11 @@ func (ps Projects) LeftBehind(root Project) (apps []LeftBehind) {
 
 // LeftBehindAt returns the innermost of root's LeftBehind apps that contains dir. A worktree inside root's directory inherits its
 // agent without a link, and counts as a checkout of its own.
-func (ps Projects) LeftBehindAt(root Project, dir string) (innermost LeftBehind, found bool) {
+func (ps Projects) LeftBehindAt(root Project, forgotten Projects, dir string) (innermost LeftBehind, found bool) {
 	if around := WorktreesAround(dir); len(around) > 0 && filepath.Dir(around[0].Common) == root.Path() {
 		root.Dir = around[0].Root
 	}
-	for _, app := range ps.LeftBehind(root) {
+	for _, app := range ps.LeftBehind(root, forgotten) {
 		below, err := filepath.Rel(app.Dir, dir)
 		if err == nil && filepath.IsLocal(below) && len(app.Dir) > len(innermost.Dir) {
 			innermost, found = app, true
@@ -58,8 +60,8 @@ func (p Project) counterpart(from, to string) (dir string, isBelow bool) {
 	return filepath.Join(to, below), err == nil && filepath.IsLocal(below)
 }
 
-// Advice says that the app uses the agent inherited, and how to give it its own.
-func (app LeftBehind) Advice(inherited string) string {
-	return hexrv1.Printable(fmt.Sprintf("%s has no project, so it uses %s, the agent of its root. %s has %s. To use that agent, run `(cd %s && hexrd project link %[4]s)`",
-		app.Dir, inherited, app.Other.Dir, app.Other.Agent, shell.Word(app.Dir)))
+// Advice says how to give the app its agent.
+func (app LeftBehind) Advice() string {
+	return hexrv1.Printable(fmt.Sprintf("%s is not linked yet, but %s has the agent %s. To use that agent, run `(cd %s && hexrd project link %[3]s)`",
+		app.Dir, app.Other.Dir, app.Other.Agent, shell.Word(app.Dir)))
 }

@@ -10,8 +10,7 @@ import (
 // no such agent, or if that agent has no project.
 type Outer struct {
 	Agent string
-	Local string // the agent of the working directory's project, if that is another project
-	// Fresh is the agent that an import in the working directory would get outside the outer run, if Local is empty.
+	// Fresh is the agent that an import in the working directory would get outside the outer run.
 	Fresh string
 
 	dir string
@@ -28,10 +27,6 @@ func (ps Projects) Outer(agent, dir string) Outer {
 	}
 	if len(o.own) == 0 {
 		return Outer{}
-	}
-	here := ps.Nearest(dir)
-	if _, same := here.Of(agent); !same && len(here) > 0 {
-		o.Local = here[0].Agent
 	}
 	return o
 }

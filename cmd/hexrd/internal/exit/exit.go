@@ -38,8 +38,13 @@ var (
 // Usagef is fmt.Errorf for an ErrUsage.
 func Usagef(format string, args ...any) error { return WrongUsage(fmt.Errorf(format, args...)) }
 
-// WrongUsage marks err as an ErrUsage.
-func WrongUsage(err error) error { return fmt.Errorf("%w: %w", ErrUsage, err) }
+// WrongUsage marks err as an ErrUsage, unless it is one.
+func WrongUsage(err error) error {
+	if errors.Is(err, ErrUsage) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrUsage, err)
+}
 
 // Silently makes hexrd exit with that code and print nothing. Either it is a child program's code, or the command has
 // already said why.

@@ -100,7 +100,7 @@ func (r *run) otherAgent(ctx context.Context, declared string) (string, error) {
 
 // checkDeclared refuses the identities that a program declares, if their agent belongs to another directory.
 func (r *run) checkDeclared(ids string) error {
-	owner, claimed := r.place.Projects.Owner(caller.AgentOf(ids))
+	owner, claimed := r.place.Owner(caller.AgentOf(ids))
 	if _, own := r.place.Nearest().Of(owner.Agent); claimed && !own {
 		var caution string
 		if quarantine.IsMarked(caller.DevDir(), owner.Agent) {
@@ -112,16 +112,22 @@ func (r *run) checkDeclared(ids string) error {
 	return nil
 }
 
-// withProjectAgents lets the program declare any agent of its project, so that one source runs in each of the project's environments.
-// A process with several agents needs exact declarations to tell them apart.
-func (r *run) withProjectAgents(e program.Env) program.Env {
-	agent := caller.AgentOf(r.ids)
-	isOther := func(id string) bool { return caller.AgentOf(id) != agent }
-	if all := r.place.AgentsWith(agent); len(all) > 1 && len(r.Only) == 0 && !slices.ContainsFunc(strings.Split(r.ids, ","), isOther) {
-		vars := map[string]string{caller.ProjectAgentsEnv: strings.Join(all, ",")}
-		maps.Insert(vars, maps.All(e.Vars))
-		e.Vars = vars
+// withProject tells the program how its agent relates to the working directory's project.
+func (r *run) withProject(e program.Env) program.Env {
+	if len(r.Only) > 0 {
+		return e
 	}
+	agent, vars := caller.AgentOf(r.ids), map[string]string{}
+	// One source runs in each of the project's environments. A process with several agents needs exact declarations to tell them apart.
+	isOther := func(id string) bool { return caller.AgentOf(id) != agent }
+	if all := r.place.AgentsWith(agent); len(all) > 1 && !slices.ContainsFunc(strings.Split(r.ids, ","), isOther) {
+		vars[caller.ProjectAgentsEnv] = strings.Join(all, ",")
+	}
+	if dir, _ := r.place.OtherProject(agent); r.ids != "" && dir != "" {
+		vars[caller.RunProjectEnv] = dir
+	}
+	maps.Insert(vars, maps.All(e.Vars))
+	e.Vars = vars
 	return e
 }
 

@@ -38,6 +38,10 @@ type Config struct {
 	Version     string // of this hexrd
 	UsesProject bool   // the working directory's project applies, if nothing names a cluster
 
+	As string // TENANT/AGENT of the dev cluster, instead of the working directory's agent
+	// WithAgent is the command line, followed by the flag that names an agent. It is empty if the command has no such flag.
+	WithAgent string
+
 	Context       string // NAME[:CLASS]; empty: HEXR_CONTEXT
 	AuditedTenant string // of --caller, if that names an agent or a tenant
 }
@@ -45,6 +49,11 @@ type Config struct {
 // Say prints a line to Log.
 func (cfg Config) Say(format string, args ...any) {
 	_, _ = fmt.Fprintf(cfg.Log, "hexrd: "+format+"\n", args...)
+}
+
+// leavesAgentOpen reports whether the command could name whose secrets it means, and does not.
+func (cfg Config) leavesAgentOpen() bool {
+	return cfg.WithAgent != "" && cfg.As+cfg.Secret.Owner == "" && !strings.Contains(cfg.Secret.Scope, "/")
 }
 
 // Caller is a cluster and an identity in it. It does not change, and is safe for concurrent use.
@@ -77,29 +86,36 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	switch in, class, err := cfg.chosenContext(); {
 	case err != nil:
 		return Caller{}, err
+	case in.Name != "" && cfg.As != "":
+		return Caller{}, cfg.notInDev()
 	case in.Name != "":
 		return cfg.inContext(ctx, in, class)
 	}
 	c := FromFlags(cfg.Flags)
 	if c.Configured {
-		c.Outer = cfg.FindOuter(ctx, c, "run this command outside that run, or put `hexrd run --as %s --` before it")
-		return c, nil
+		return cfg.configured(ctx, c)
 	}
 	w, err := LoadWorkplace()
 	if err != nil && cfg.UsesProject {
 		return c, err
 	}
 	inProject := cfg.UsesProject && len(w.Nearest()) > 0
-	if !inProject && cfg.Class != Console {
+	if !inProject && cfg.Class != Console && cfg.As == "" {
 		return cfg.withoutProject(ctx, w)
 	}
 	if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return c, err
 	}
+	if cfg.As != "" {
+		return cfg.forAgent(ctx, w, cfg.As, "agent "+cfg.As)
+	}
 	if !inProject {
 		return InDev(ctx, w.Control, cfg.Flags, projectOperator)
 	}
 	agent, _, err := w.DefaultAgent(ctx, w.Nearest())
+	if err == nil && cfg.leavesAgentOpen() {
+		err = w.CheckLinked(agent)
+	}
 	if err != nil {
 		return c, err
 	}
@@ -111,7 +127,7 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 func (cfg Config) withoutProject(ctx context.Context, w Workplace) (_ Caller, err error) {
 	names, _ := contexts.Names() // there are none without a home directory
 	agent := devproject.LastRun(DevDir(), w.Dir)
-	if _, claimed := w.Projects.Owner(agent); cfg.UsesProject && agent != "" && !claimed && len(names) == 0 {
+	if _, claimed := w.Owner(agent); cfg.UsesProject && agent != "" && !claimed && len(names) == 0 {
 		if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 			return Caller{}, err
 		}

@@ -5,29 +5,95 @@ import (
 	"os"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/egress"
 )
 
-// FindOuter returns the value of c.Outer, and tells the user if the working directory belongs to another project. advice says how
-// to choose that project, with %s for its agent. FindOuter never fails: the command's own calls report an unusable identity.
-func (cfg Config) FindOuter(ctx context.Context, c Caller, advice string) devproject.Outer {
+// RunProjectEnv holds the directory of the project in which a run was started, if the user chose an agent that is not that project's.
+// The run's commands may then use that agent there.
+const RunProjectEnv = "HEXR_RUN_PROJECT"
+
+// OtherProject returns the directory and the agent of the project that the working directory belongs to, unless it belongs to agent.
+func (w Workplace) OtherProject(agent string) (dir, own string) {
+	if app, found := w.leftBehind(agent); found {
+		return app.Dir, app.Other.Agent
+	}
+	here := w.Nearest()
+	if _, same := here.Of(agent); same || len(here) == 0 {
+		return "", ""
+	}
+	return here[0].Dir, here[0].Agent
+}
+
+// inDevRun reports whether the caller has inherited its identity from a `hexrd run` in the dev cluster, without a sandbox.
+func (c Caller) inDevRun() bool {
 	_, inRun := os.LookupEnv(egress.RunVariablesEnv) // not set by `hexrd dev exec`, whose user has named the agent
-	if !inRun || c.DevDir == "" || !c.Inherited() || devproject.InSandbox() {
-		return devproject.Outer{}
+	return inRun && c.DevDir != "" && c.Inherited() && !devproject.InSandbox()
+}
+
+// FindOuter returns the value of c.Outer. It refuses a command that would use the outer run's agent in another project's directory.
+// It reports no other failure: the command's own calls report an unusable identity.
+func (cfg Config) FindOuter(ctx context.Context, c Caller) (devproject.Outer, error) {
+	if !c.inDevRun() || !cfg.leavesAgentOpen() {
+		return devproject.Outer{}, nil
 	}
 	w, err := LoadWorkplace()
 	if err != nil {
-		return devproject.Outer{}
+		return devproject.Outer{}, nil
 	}
 	held, err := c.Identities(ctx)
 	if err != nil {
-		return devproject.Outer{}
+		return devproject.Outer{}, nil
 	}
-	outer := w.Projects.Outer(AgentOf(held[0].String()), w.Dir)
-	if outer.Local != "" {
-		cfg.Say("using %s, the agent of the outer `hexrd run`. For this directory's project, "+advice, outer.Agent, outer.Local)
-	} else if outer.Agent != "" {
-		outer.Fresh, _, _ = w.DefaultAgent(ctx, nil) // without projects, it calls no cluster, and cannot fail
+	agent := AgentOf(held[0].String())
+	if dir, own := w.OtherProject(agent); dir != "" && dir != os.Getenv(RunProjectEnv) {
+		if err := w.CheckLinked(agent); err != nil {
+			return devproject.Outer{}, err
+		}
+		return devproject.Outer{}, exit.Usagef("this directory belongs to %s, but the outer `hexrd run` has the agent %s. Name the one that you mean, "+
+			"as in `%s %[1]s`", own, agent, cfg.WithAgent)
 	}
-	return outer
+	outer := w.Projects.Outer(agent, w.Dir)
+	outer.Fresh, _, _ = w.DefaultAgent(ctx, nil) // without projects, it calls no cluster, and cannot fail
+	return outer, nil
+}
+
+// notInDev is the error for a command that names an identity of the dev cluster, and calls another cluster.
+func (cfg Config) notInDev() error {
+	if cfg.Class == Agent {
+		return exit.Usagef("--as and --agent choose an identity only in the dev cluster. Here, the command has this process's identity, and takes --scope")
+	}
+	return exit.Usagef("--as chooses an identity only in the dev cluster. Here, name the agent's scope with --agent")
+}
+
+// configured returns the caller of a command whose flags or variables name a cluster. Inside a run, the command can switch to another
+// agent as an inner run can, but it never becomes a provisioner.
+func (cfg Config) configured(ctx context.Context, c Caller) (_ Caller, err error) {
+	agent := cfg.As
+	if owner := cfg.Secret.Owner; owner != "" && c.inDevRun() {
+		w, _ := LoadWorkplace()
+		if _, isLocal := w.Nearest().Of(owner); isLocal {
+			agent = owner
+		}
+	}
+	switch {
+	case agent == "":
+		c.Outer, err = cfg.FindOuter(ctx, c)
+		return c, err
+	case c.DevDir == "":
+		return c, cfg.notInDev()
+	case c.holds(ctx, agent):
+		return c, nil
+	}
+	control, err := cfg.FindOrStart(ctx, DevDir())
+	if err != nil {
+		return c, err
+	}
+	return InDev(ctx, control, cfg.Flags, projectCall{agent: agent, Secret: cfg.Secret}.reader())
+}
+
+// holds reports whether the caller's first identity belongs to an agent.
+func (c Caller) holds(ctx context.Context, agent string) bool {
+	held, err := c.Identities(ctx)
+	return err == nil && AgentOf(held[0].String()) == agent
 }

@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -25,7 +26,7 @@ func CurrentProject(ctx context.Context, cfg Config) (devproject.Project, error)
 	here := w.Nearest()
 	agent, _, err := w.DefaultAgent(ctx, here)
 	if p, found := here.Of(agent); found || err != nil {
-		return p, err
+		return p, cmp.Or(err, w.CheckLinked(agent))
 	}
 	if len(here) > 0 {
 		return devproject.Project{}, exit.Usagef("this directory uses %s, which has no project: run `hexrd project link %[1]s` first", agent)

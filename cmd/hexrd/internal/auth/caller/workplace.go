@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -22,14 +24,48 @@ import (
 type Workplace struct {
 	Dir      string // without symbolic links; empty if it was removed
 	Projects devproject.Projects
-	Control  *dev.Control // nil until a command needs the cluster
+	// Forgotten are former projects. Their agents still have secrets, which another directory must not get by its name.
+	Forgotten devproject.Projects
+	Control   *dev.Control // nil until a command needs the cluster
 }
 
 // LoadWorkplace reads the projects. It starts no cluster.
 func LoadWorkplace() (w Workplace, err error) {
 	w.Dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
-	w.Projects, err = devproject.Load(DevDir())
+	if w.Projects, err = devproject.Load(DevDir()); err == nil {
+		w.Forgotten, err = devproject.LoadForgotten(DevDir())
+	}
 	return w, err
+}
+
+// ProjectOf returns an agent's project in or above the working directory, or else its first. It is zero if the agent has none.
+func (w Workplace) ProjectOf(agent string) devproject.Project {
+	p, _ := slices.Concat(w.Nearest(), w.Projects.Explicit()).Of(agent)
+	return p
+}
+
+// Owner returns the project that keeps other directories from an agent. A forgotten one does, except in its own directory.
+func (w Workplace) Owner(agent string) (_ devproject.Project, claimed bool) {
+	if _, wasHere := w.Forgotten.Nearest(w.Dir).Of(agent); wasHere {
+		return w.Projects.Owner(agent)
+	}
+	return slices.Concat(w.Projects, w.Forgotten).Owner(agent)
+}
+
+// CheckLinked refuses an agent that the working directory only inherits because its own project was not linked after a move.
+func (w Workplace) CheckLinked(agent string) error {
+	if app, found := w.leftBehind(agent); found {
+		return exit.Usagef("%s. To use %s, the agent of its root, link that one instead", app.Advice(), agent)
+	}
+	return nil
+}
+
+func (w Workplace) leftBehind(agent string) (_ devproject.LeftBehind, found bool) {
+	root, inherited := w.Nearest().Of(agent)
+	if !inherited {
+		return devproject.LeftBehind{}, false
+	}
+	return w.Projects.LeftBehindAt(root, w.Forgotten, w.Dir)
 }
 
 // Nearest returns the projects that apply in the working directory.
@@ -42,7 +78,7 @@ const NamedAfterDirectory = "named after this directory"
 // directory's own.
 func (w Workplace) DefaultAgent(ctx context.Context, projects devproject.Projects) (agent, why string, err error) {
 	agent = DirectoryAgent()
-	owner, claimed := w.Projects.Owner(agent)
+	owner, claimed := w.Owner(agent)
 	if !claimed {
 		if len(projects) == 0 {
 			return agent, NamedAfterDirectory, nil
@@ -57,16 +93,25 @@ func (w Workplace) DefaultAgent(ctx context.Context, projects devproject.Project
 	}
 	for claimed {
 		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.Dir+agent)))
-		_, claimed = w.Projects.Owner(agent)
+		_, claimed = w.Owner(agent)
 	}
 	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %s` or use --as %[1]s",
 		owner.Agent, hexrv1.Printable(owner.Dir), w.Projects.AgentToLink(owner)), nil
 }
 
-// HasSecrets reports whether an agent has any secret, even a deleted one.
+// HasSecrets reports whether an agent or one of its roles has any secret, even a deleted one.
 func (w Workplace) HasSecrets(ctx context.Context, agent string) (bool, error) {
-	all, err := w.Secrets(ctx, devproject.Project{Agent: agent})
-	return len(all) > 0, err
+	c, err := w.Control.Client(ctx, projectOperator)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = c.Close() }()
+	scope, err := FullScope(ctx, c, agent+"/*")
+	if err != nil {
+		return false, err
+	}
+	first, err := calls.First(ctx, c, client.ListOptions{Scope: scope, AllScopes: true, IncludeDeleted: true})
+	return first != nil, err
 }
 
 // Secrets lists those of the projects' agents. It asks as an operator, so that an agent's audit rows show only what the agent did.
@@ -122,6 +167,11 @@ func AgentOf(id string) string {
 		return match[1]
 	}
 	return ""
+}
+
+// IsAgent reports whether a name has the form TENANT/AGENT.
+func IsAgent(name string) bool {
+	return name != "" && AgentOf(name) == name && !notInNames.MatchString(strings.Replace(name, "/", "", 1))
 }
 
 // Concerns reports whether a row records a call by one of the agents, or a call on their secrets.

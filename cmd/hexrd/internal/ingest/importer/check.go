@@ -31,7 +31,18 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	p.refuseCopies(found)
+	p.findKnownKeys(found)
 	return p.checkOuter(ctx, c, found)
+}
+
+// findKnownKeys fills in ReadableKeys. An agent cannot hide a key, so it has nothing to choose.
+func (p *Plan) findKnownKeys(found survey) {
+	for _, e := range p.Pending() {
+		isNew := !isLive(found.own[e.Path]) && cmp.Or(e.binding, found.inherited(e.Path)) == nil
+		if isNew && found.process == "" && visibility.Judge(p.Variable(e)).Preset.Name != "" {
+			p.ReadableKeys = append(p.ReadableKeys, e)
+		}
+	}
 }
 
 // refuseCopies marks the readable variables that hold a key which stays hidden, as AUTH=Bearer ${OPENAI_API_KEY} does.
@@ -60,8 +71,12 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 			e.Skipped = "it exists"
 		case p.cfg.Compare && found.process != "" && holds(ctx, c, s, e.Value):
 			e.Unchanged, e.Stored = true, &hexrv1.PutResponse{Path: e.Path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
+		case e.isEmpty() && !p.isServerOfKey(e) && slices.ContainsFunc(found.all[e.Path], hasValue):
+			e.Skipped = emptySkipped
 		case found.wouldLoseToSample(e):
 			e.Skipped = sampleSkipped
+		case visibility.IsWord(string(e.Value)) && e.binding == nil && targets.IsHTTPKey(found.inherited(e.Path)):
+			e.Err = errors.New("it would stay hidden, but " + visibility.WordRule + ". To let agents read it, put it with --broker none")
 		case found.process != "" && e.writer == nil:
 			e.Err = found.obstacle(e.Path)
 		case !e.commented:
@@ -77,10 +92,20 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 	return p.rehearse(ctx, c, found)
 }
 
-// keepServers skips the server variables beside a skipped sample. Otherwise a program would send the stored key to the template's server.
+// isServerOfKey reports whether an entry names the server of a key in the same import. If it is empty, that key is for the public
+// service, so the stored server must not stay.
+func (p *Plan) isServerOfKey(e *Entry) bool {
+	folder := p.folder(e)
+	return slices.ContainsFunc(presets.All, func(service presets.Service) bool {
+		hasKey := func(name string) bool { return p.folders[folder][name] != "" }
+		return slices.Contains(service.ServerVariables(), e.Path[len(folder):]) && slices.ContainsFunc(service.Keys, hasKey)
+	})
+}
+
+// keepServers skips the server variables beside a skipped key. Otherwise a program would send the stored key to the template's server.
 func (p *Plan) keepServers() {
 	for _, key := range p.Entries {
-		if key.Skipped != sampleSkipped {
+		if key.Skipped != sampleSkipped && key.Skipped != emptySkipped {
 			continue
 		}
 		name := key.Path[len(p.folder(key)):]
@@ -119,8 +144,7 @@ func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error
 	if err != nil {
 		return found, err
 	}
-	id := hexrv1.SplitID(cfg.Scope)
-	scopes := []string{cfg.Scope, id.Scope(), hexrv1.ID{TrustDomain: id.TrustDomain, Tenant: id.Tenant}.Scope()}
+	scopes := calls.ScopeAndBroader(cfg.Scope)
 	if who.GetClass() == "agent" {
 		found.process, scopes = who.GetScopes()[0], []string{cmp.Or(cfg.Scope, hexrv1.SplitID(who.GetTakenFor()).Scope()), ""}
 	}
@@ -137,12 +161,17 @@ func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error
 	return found, nil
 }
 
+const emptySkipped = "it, or one of its fields, is empty, and an empty value never replaces one. If you mean that, use `hexrd put --file /dev/null`"
+
+// hasValue reports whether a secret has a value that a put could replace, destroy or shadow.
+func hasValue(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() }
+
 const sampleSkipped = "it, or one of its fields, looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`"
 
 // wouldLoseToSample reports whether a sample would replace a value, destroy a deleted one, or shadow one in a broader scope.
 func (found survey) wouldLoseToSample(e *Entry) bool {
 	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool {
-		return !s.GetOnlyBinding() && e.HasSample(visibility.Of(s) == visibility.Setting)
+		return hasValue(s) && e.HasSample(visibility.Of(s) == visibility.Setting)
 	})
 }
 
@@ -166,7 +195,7 @@ func (found survey) obstacle(path string) error {
 // inherited returns the binding that a provisioner's put would inherit, or nil.
 func (found survey) inherited(path string) *hexrv1.Binding {
 	for _, s := range found.all[path] {
-		if s.GetScope() != found.process && (s.GetBinding() != nil || isLive(s) && s.GetByProvisioner()) {
+		if s.GetScope() != found.process && calls.DecidesBinding(s) {
 			return s.GetBinding()
 		}
 	}

@@ -23,7 +23,7 @@ type manifest struct {
 		Other otherFields `yaml:",inline"`
 	}
 	Data       map[string]string
-	StringData map[string]string `yaml:"stringData"`
+	StringData map[string]yaml.Node `yaml:"stringData"`
 	Items      []manifest
 	Other      otherFields `yaml:",inline"`
 }
@@ -119,7 +119,11 @@ func (m manifest) entry() Entry {
 		}
 		e.Fields[key] = string(value)
 	}
-	for key, value := range m.StringData {
+	for key, node := range m.StringData {
+		var value string
+		if node.Decode(&value) != nil || !strings.HasPrefix(node.ShortTag(), "!!") { // YAML takes a leading ! for a tag, and drops that word
+			e.Err = errors.New("a value in its stringData starts with a character that has a meaning in YAML, such as !: put that value in quotes")
+		}
 		e.Fields[key] = value
 	}
 	return e

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -25,7 +24,7 @@ func (p *Plan) checkOuter(ctx context.Context, c *client.Client, found survey) e
 		return nil
 	}
 	return exit.Usagef("this import would replace %s of %s, the agent of the outer `hexrd run`. Import once outside the outer run, "+
-		"and inside it use `hexrd run --as %s` without an import", notice.ShortList(replaced), p.cfg.Outer.Agent, cmp.Or(p.cfg.Outer.Local, p.cfg.Outer.Fresh))
+		"and inside it use `hexrd run --as %s` without an import", notice.ShortList(replaced), p.cfg.Outer.Agent, p.cfg.Outer.Fresh)
 }
 
 // changesValue reports whether an entry may differ from the first of the stored secrets that has a value. Without one, the

@@ -47,6 +47,9 @@ type Config struct {
 // Plan holds the secrets of an import, sorted by path. Each is skipped, is unchanged, has an error, or is pending.
 type Plan struct {
 	Entries []*Entry
+	// ReadableKeys are the new keys of known services that a provisioner would store readable. Check finds them.
+	ReadableKeys []*Entry
+
 	cfg     Config
 	folders map[string]map[string]string // the values that may be settings, by folder and name
 }

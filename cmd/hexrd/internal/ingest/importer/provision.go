@@ -64,8 +64,3 @@ func (to Provisioning) listStored(ctx context.Context) (calls.Stored, error) {
 	}
 	return kept, err
 }
-
-// wouldBlankSecret reports whether a provisioner's empty variable would replace a readable secret, as a template's line would.
-func (p planner) wouldBlankSecret(e *Entry) bool {
-	return len(e.Value) == 0 && p.kept.Plain[e.Path] == visibility.Unread && visibility.Of(p.kept.All[e.Path]) != visibility.Setting
-}

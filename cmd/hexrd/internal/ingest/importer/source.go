@@ -3,11 +3,13 @@
 package importer
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -107,6 +109,16 @@ func (e *Entry) HasSample(setting bool) bool {
 		}
 	}
 	return dotenv.IsSampleFor(setting, string(e.Value))
+}
+
+// isEmpty reports whether the value is blank, or a field that holds a credential. Other fields may be empty on purpose.
+func (e *Entry) isEmpty() bool {
+	for name, field := range e.Fields {
+		if text, isText := field.(string); (field == nil || isText && strings.TrimSpace(text) == "") && (len(e.Fields) == 1 || visibility.HasSecretName(name)) {
+			return true
+		}
+	}
+	return len(bytes.TrimSpace(e.Value)) == 0
 }
 
 // unresolved names the other tool whose reference or ciphertext is the value, or one of its fields.

@@ -68,6 +68,7 @@ var (
 	addressName  = lazyregexp.New(`(?i)(UR[LI]|DSN|HOOK)$`)
 
 	headerValue = lazyregexp.New(`^[!-~][ -~]{6,}[!-~]$`)
+	plainWord   = lazyregexp.New(`^([A-Za-z][a-z]*|[A-Z]+)$`)
 )
 
 // Judge decides what a variable is, for imports, `hexrd put`, `hexrd hide` and the console.
@@ -100,6 +101,9 @@ func Judge(v Variable) Verdict {
 	case !unread && !IsSendable(v.Value), 0 < v.Size && v.Size < minSendable:
 		return Verdict{Kind: Other, Reason: "not an HTTP key: too short, or not one line of ASCII"}
 	}
+	if IsWord(v.Value) {
+		return Verdict{Kind: Other, Reason: WordRule}
+	}
 	verdict := Verdict{Kind: Key, Preset: presets.Service{}.In(v.Name), Unsure: isLocal(name)}
 	if service, known := v.preset(); known && !verdict.Unsure && !v.isRerouted(service) {
 		verdict.Preset = service
@@ -113,6 +117,12 @@ func Judge(v Variable) Verdict {
 func IsSendable(value string) bool {
 	return len(value) <= 8<<10 && headerValue.MatchString(value) && !strings.Contains(value, hexrv1.PlaceholderMark)
 }
+
+// WordRule says why hexrd hides no value for which IsWord is true.
+const WordRule = "it is a plain word, which the broker would mask in the service's answers"
+
+// IsWord reports whether an HTTP key could occur in ordinary text, as the dummy key of a gateway can.
+func IsWord(value string) bool { return len(value) < 16 && plainWord.MatchString(value) }
 
 // IsUsedLocally reports whether a variable's name shows that the program computes with its value, or gives it to browsers.
 func IsUsedLocally(name string) bool {

@@ -19,6 +19,9 @@ import (
 // removes them, as when a coding agent starts an MCP server.
 const variablesEnv = egress.RunVariablesEnv
 
+// direnvDiffEnv holds the values that direnv has loaded. Those may be withheld secrets, or keys from before their import.
+const direnvDiffEnv = "DIRENV_DIFF"
+
 // Env is a program's environment in two layers.
 type Env struct {
 	Shell environ.List      // what it inherits

@@ -48,9 +48,11 @@ func (a *Access) restrict(only []string) error {
 		named[name] = cmp.Or(named[name], path)
 	}
 	a.warnOfBaseURLs(all)
+	a.plain.disinherit(direnvDiffEnv)
 	paths := slices.Collect(maps.Values(named))
 	for path := range all {
 		if !slices.Contains(paths, path) {
+			a.disinheritKeyOf(all[path].GetBinding())
 			delete(all, path)
 			if !slices.Contains(egress.Variables, path) { // storing one must not turn off the shell's proxy
 				a.plain.disinherit(path)
@@ -58,6 +60,13 @@ func (a *Access) restrict(only []string) error {
 		}
 	}
 	return nil
+}
+
+// disinheritKeyOf removes the shell's variables that may hold the key of a binding's service. A plain run sets them to a placeholder.
+func (a *Access) disinheritKeyOf(b *hexrv1.Binding) {
+	if service, known := presets.Find(func(s presets.Service) bool { return s.Name == b.GetService() }); known {
+		a.plain.disinherit(slices.DeleteFunc(slices.Concat(service.Keys, service.Aliases), a.isNamed)...)
+	}
 }
 
 // warnOfBaseURLs warns if the program gets a key without the base URL that is stored beside it. Its client would then send
