@@ -64,13 +64,14 @@ func callerText(caller, takenFor string) string {
 
 func newAuditQueryCommand() *cobra.Command {
 	req := &hexrv1.QueryRequest{PageSize: auditPageRows}
-	var since, until string
+	var since, until, subject string
 	var limit int
 	var archived archiveFlags
 	cmd := &cobra.Command{
 		Use: "query", Short: "List audit rows", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
+			req.Caller = subject
 			req.Since, req.Until, err = parseRange(cmd, since, until)
 			if err := errors.Join(err, checkQuery(req)); err != nil {
 				return exit.WrongUsage(err)
@@ -84,7 +85,7 @@ func newAuditQueryCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&since, "since", "", sinceUsage)
 	f.StringVar(&until, "until", "", untilUsage)
-	f.StringVar(&req.Caller, "caller", "", callerUsage)
+	f.StringVar(&subject, "caller", "", callerUsage)
 	f.StringVar(&req.Path, "path", "", "full path of a secret, such as api-keys/openai; a prefix matches only list calls for that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
@@ -146,6 +147,7 @@ func parseRange(cmd *cobra.Command, since, until string) (from, to *timestamppb.
 func newAuditTailCommand() *cobra.Command {
 	req := &hexrv1.TailRequest{}
 	var from int64
+	var subject string
 	cmd := &cobra.Command{
 		Use: "tail", Short: "Show audit rows as they are appended, until Ctrl-C", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -154,7 +156,7 @@ func newAuditTailCommand() *cobra.Command {
 				req.From = &n
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-				if req.Caller, err = clusterDomain(ctx, c).auditCaller(req.GetCaller()); err != nil {
+				if req.Caller, err = clusterDomain(ctx, c).auditCaller(subject); err != nil {
 					return err
 				}
 				t, shows := outputOf(cmd).table(auditHead), rowFilter(cmd)
@@ -174,7 +176,7 @@ func newAuditTailCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&req.Caller, "caller", "", callerUsage)
+	cmd.Flags().StringVar(&subject, "caller", "", callerUsage)
 	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show; -1 shows only new rows")
 	return cmd
 }

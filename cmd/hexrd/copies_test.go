@@ -125,7 +125,7 @@ func TestImportRefusesRotatedKeys(t *testing.T) {
 	if err := os.WriteFile(file, []byte("OPENAI_API_KEY="+leaked+"\nPORT=80\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for scope, flags := range map[string]string{" --agent acme/plain": "", " --agent acme/hidden": " --hide -o json"} {
+	for scope, flags := range map[string]string{" --agent acme/plain": " --hide=false", " --agent acme/hidden": " --hide -o json"} {
 		again := "import " + file + flags + scope
 		for range 3 {
 			ann.exits(0, again, "")

@@ -24,7 +24,7 @@ func newEnvironmentTopic() *cobra.Command {
 var flagGroups = map[string][]struct{ title, flags string }{
 	"hexrd put": {
 		{"Value:", "file label expires rotation expected-version canary"},
-		{"Scope:", "agent tenant scope"},
+		{"Scope:", "agent tenant scope as"},
 		{"Hiding a key:", "broker to lead"},
 		{"With --broker custom:", "methods header also-bearer basic query path"},
 		{"OAuth clients:", "token-url client-id grant client-secret-file client-auth oauth-scopes token-param"},

@@ -53,7 +53,7 @@ func TestLimit(t *testing.T) {
 
 		{ann, "put GITHUB_TOKEN --agent acme/bot --broker github", true, ""},
 		{ann, "put GH_TOKEN --tenant acme --broker github", true, ""},
-		{ann, "put GITHUB_PAT --agent acme/bot", true, ""},
+		{ann, "put GITHUB_PAT --agent acme/bot --broker none", true, ""},
 		{ann, "put own --agent acme/bot --broker custom --to https://api.github.com", true, ""},
 		{ann, "put lab --agent acme/bot --broker gitlab", true, ""},
 		{ann, "limit GITHUB_TOKEN --agent acme/bot --read-only", true,

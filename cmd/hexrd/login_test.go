@@ -157,8 +157,8 @@ func TestPersonWithTwoTenants(t *testing.T) {
 	for _, caller := range []string{"agent/beta", "beta/bot", "beta/bot/main"} {
 		ann.want("hexrd audit query --caller "+caller, 0, "as auditor/beta")
 	}
-	advice := ann.want("echo OPENAI_API_KEY=sk-1234567890 >env; hexrd import --context prod env --agent beta/bot", 0, "hexrd put [^`]+")
-	ann.want("unset HEXR_CONTEXT; echo sk-1234567890 | "+advice, 0, "hidden, bound to")
+	advice := ann.want("echo OPENAI_API_KEY=sk-1234567890 >env; hexrd import --context prod env --agent beta/bot", exit.Usage, "hexrd import [^`]+ --hide")
+	ann.want("unset HEXR_CONTEXT; "+advice, 0, "OPENAI_API_KEY +https://api.openai.com")
 	for _, person := range []string{"ann@acme.com", "/oidc/sso/email/ann_40acme.com"} {
 		operator.want("hexrd block "+person, exit.Usage, "hexrd user remove")
 	}

@@ -124,16 +124,23 @@ func newRequestApproveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			opts.Binding = binding
+			opts.Binding, opts.Scope = binding, r.GetScope()
+			v := visibility.Variable{Name: r.GetPath(), Value: strings.TrimSpace(string(value))}
+			if value, _, err = checkValue(ctx, cmd, c, v, value, opts, nil); err != nil {
+				return err
+			}
 			resp, err := c.ApproveRequest(ctx, r, value, opts)
 			if err != nil {
 				return err
 			}
-			suggestBroker(cmd, visibility.Variable{Name: r.GetPath(), Value: string(value)}, resp)
+			if resp.GetBinding() != nil {
+				suggestBroker(cmd, v, resp)
+			}
 			return errors.Join(recorderOf(cmd).Put(ctx, resp, value), showPut(o, resp))
 		})
 	cmd.Long = `Approve a request by storing the secret in the agent's scope. The value is read as for "hexrd put".
-With --broker, the agent can use the key but never sees it; see "hexrd put --help".`
+With --broker, the agent can use the key but never sees it; see "hexrd put --help".
+A known service's key needs that flag, or else --broker none.`
 	addBindingFlags(cmd)
 	targets.AddExchangeFlags(cmd.Flags())
 	cmd.Flags().StringVar(&file, "file", "", "read the value from this file")

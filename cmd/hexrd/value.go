@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -100,8 +101,8 @@ func withoutMark(value []byte) []byte {
 func fitValue(cmd *cobra.Command, value []byte, b *hexrv1.Binding) ([]byte, error) {
 	if targets.IsHTTPKey(b) {
 		if value = bytes.TrimSpace(value); visibility.IsWord(string(value)) {
-			return nil, exit.Usagef("the value can't be hidden: %s. Nothing was changed. To let agents read it, run `hexrd put %s --broker none%s`",
-				visibility.WordRule, shell.Word(cmd.Flags().Arg(0)), repeatFlags(cmd, "scope", "agent", "tenant", "file")+callerFlags(cmd))
+			return nil, exit.Usagef("the value can't be hidden: %s. Nothing was changed. To let agents read it, run `%s %s --broker none%s`",
+				visibility.WordRule, strings.Replace(cmd.CommandPath(), "rotate", "put", 1), shell.Word(cmd.Flags().Arg(0)), repeatFlags(cmd, "scope", "agent", "tenant", "file")+callerFlags(cmd))
 		}
 	}
 	warnOfDoubt(cmd, value)
