@@ -57,6 +57,23 @@ func TestWebSocketHandshake(t *testing.T) {
 			t.Errorf("a refusal names %q", got)
 		}
 	})
+	t.Run("a project beside the key", func(t *testing.T) {
+		const key = "realtime, openai-insecure-api-key." + placeholder
+		for offered, want := range map[string]string{
+			key + ", openai-organization.org-1, openai-project.proj_2": "[org-1] [proj_2]",
+			key + ", openai-project." + placeholder:                    "[] []",
+			key:                                                        "[] []",
+		} {
+			s.services.take()
+			if got := open(t, http.Header{subprotocolHeader: {offered}}, http.StatusSwitchingProtocols); got != "realtime" {
+				t.Errorf("%s: the program got %q", offered, got)
+			}
+			seen := s.services.take()[0].Header
+			if got := fmt.Sprint(seen.Values("OpenAI-Organization"), seen.Values("OpenAI-Project")); got != want {
+				t.Errorf("%s: the service got %s", offered, got)
+			}
+		}
+	})
 	t.Run("the service chooses from a list without a key", func(t *testing.T) {
 		if got := open(t, http.Header{subprotocolHeader: {"v1, v2"}, "Authorization": {placeholder}}, http.StatusSwitchingProtocols, "v2"); got != "v2" {
 			t.Errorf("got %q", got)
