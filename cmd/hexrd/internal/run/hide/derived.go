@@ -6,17 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/keyprefix"
 )
 
 // minPart is the length from which a part of a key does not appear in other text by chance.
 const minPart = 8
 
-var (
-	plainWords    = regexp.MustCompile(`^[A-Z]?[a-z_.:-]*$`)
-	signatureName = regexp.MustCompile(`(?i)(^|[_-])(sig|sign|signature|hmac)$`)
-)
+var plainWords = regexp.MustCompile(`^[A-Z]?[a-z_.:-]*$`)
 
 // noteDerived notes what the client seems to compute from a key, and would then compute from the placeholder.
 func (c *call) noteDerived(fields []field, all []*key) {
@@ -29,15 +25,6 @@ func (c *call) noteDerived(fields []field, all []*key) {
 		case text == "", strings.Contains(unescape(text), c.key.needle), c.basicToken() != "" && f.header() == "Authorization":
 		case c.key.hasPartIn(text, public) || string(c.brokered.Mask([]byte(text))) != text:
 			c.block("also gets a part or an encoding of it in " + strings.Replace(f.what, "longer ", "", 1))
-		}
-	}
-}
-
-// noteSignature needs no key in the request, since a client may send its key with some calls and sign others with it.
-func (o *observer) noteSignature(service string, fields []field) {
-	for _, f := range fields {
-		if f.kind != hexrv1.Place_BASIC && signatureName.MatchString(f.name) && withoutKeys(f.text, o.all) != "" {
-			o.signatures[service] = f.name
 		}
 	}
 }

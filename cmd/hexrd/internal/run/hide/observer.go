@@ -32,7 +32,7 @@ type observer struct {
 	unread     map[string]error         // by service
 	challenged map[string]bool          // services whose latest client sent no proxy password
 	unscanned  map[string]bool          // services that got a body which could not be searched
-	signatures map[string]string        // the name of a header or parameter that had one, by service
+	signatures map[string]string        // the name of a header, parameter or form field that had one, by service
 }
 
 // use is how one key went to one service.
@@ -118,7 +118,9 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 			u.stray, u.needed = cmp.Or(u.stray, inBody), u.needed || credential
 		})
 		defer copied.CloseWithError(io.ErrUnexpectedEOF) // the service may answer before it has the whole body
-		r.Body = body{r.Body, copied}
+		form := o.searchForm(r)
+		defer form.CloseWithError(io.ErrUnexpectedEOF)
+		r.Body = body{body{r.Body, copied}, form}
 	}
 	if r.Header.Get("Upgrade") != "" {
 		r.Header.Del("Sec-WebSocket-Extensions") // no compression, as with a broker
@@ -133,7 +135,7 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 func (o *observer) noteHead(r tap.Request) (calls []*call) {
 	o.noteCookies(r)
 	fields := fieldsOf(r)
-	o.noteSignature(r.Service, fields)
+	o.noteSignature(r.Service, fields...)
 	present := slices.DeleteFunc(slices.Clone(o.keys), func(k *key) bool { return !slices.ContainsFunc(fields, k.isInField) })
 	for _, k := range present {
 		u, places := o.use(k, r.Service), o.notePlaces(k, r.Service, fields)

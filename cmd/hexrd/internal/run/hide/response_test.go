@@ -86,7 +86,14 @@ func TestCallsThatTheBrokerWouldChange(t *testing.T) {
 		"earlier signature": {requests: "a.test/orders\nX-Signature: 0a1b" + then + plain, says: "the signature X-Signature"},
 		"signed elsewhere":  {requests: plain + then + "b.test/file?sig=0a1b", flags: toA},
 		"key as signature":  {requests: "a.test/\nX-Sig: " + value, flags: toA + " --header 'X-Sig: {}'"},
-		"public prefix":     {value: "acme_live_" + value, requests: "a.test/acme\nX-Mode: live\nAuthorization: Bearer acme_live_" + value, flags: toA},
+
+		"signed form":            {method: "POST", requests: plain + then + form + "file=" + large + "&signature=0a1b", says: "the signature signature, which may"},
+		"signed upload":          {method: "POST", requests: plain + then + upload(`"file"; filename="a"`, `"signature"`), says: "the signature signature, which may"},
+		"unsigned upload":        {method: "POST", requests: plain + then + upload(`"signature"; filename="a.png"`, `"design"`), flags: toA},
+		"unsigned form":          {method: "POST", requests: plain + then + form + "sig=&url=%2F%3Fa%26sig%3D0a1b", flags: toA},
+		"signature of a thought": {method: "POST", requests: plain + "\n\n" + `{"signature": "0a1b", "url": "/?a&sig=0a1b"}`, flags: toA},
+
+		"public prefix": {value: "acme_live_" + value, requests: "a.test/acme\nX-Mode: live\nAuthorization: Bearer acme_live_" + value, flags: toA},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -100,6 +107,19 @@ func TestCallsThatTheBrokerWouldChange(t *testing.T) {
 			w.expect(c.flags, c.says)
 		})
 	}
+}
+
+const form = "a.test/upload\nContent-Type: application/x-www-form-urlencoded\n\n"
+
+var large = strings.Repeat("0a1b", chunkSize)
+
+// upload returns a request without a key, whose multipart body has a large part for each of the names.
+func upload(names ...string) string {
+	text := "a.test/upload\nContent-Type: multipart/form-data; boundary=B\n\n"
+	for _, name := range names {
+		text += "--B\r\nContent-Disposition: form-data; name=" + name + "\r\n\r\n" + large + "\r\n"
+	}
+	return text + "--B--\r\n"
 }
 
 func TestWordsAcrossWrites(t *testing.T) {
