@@ -67,6 +67,13 @@ def test_a_preloaded_compiler_loads_the_main_script(sh: Shell, parent: str) -> N
     assert sh(f"{RUN} {parent} GITHUB_TOKEN node -r ./compiler.cjs main.src agent") == "ann\n"
 
 
+@pytest.mark.parametrize("flag", ["-r ./compiler.cjs", "--require=./compiler.cjs"])
+def test_node_options_name_the_compiler(sh: Shell, parent: str, flag: str) -> None:
+    (sh.directory / "compiler.cjs").write_text("require.extensions['.src'] = require.extensions['.js']")
+    (sh.directory / "main.src").write_text("import('./client.mjs')")
+    assert sh(f"{RUN} {parent} 'GITHUB_TOKEN,NODE_OPTIONS={flag}' node main.src agent") == "ann\n"
+
+
 def test_a_placeholder_in_the_command_needs_its_lead(sh: Shell, parent: str) -> None:
     sh(
         f"printf {REAL}bob | hexrd put LED --broker custom --to https://api.github.com --header 'Authorization: Bearer {{}}' --lead"

@@ -30,9 +30,12 @@ function patchSpawn(completeChild) {
     const { args = [], envPairs = [] } = options || {};
     completeChild(args, envPairs);
     const at = envPairs.findIndex((pair) => pair.startsWith('NODE_OPTIONS='));
-    if (at >= 0) envPairs[at] = splitJoinedRequire(envPairs[at]);
-    if (at >= 0 && needsCommonJS.test(args.join(' '))) envPairs[at] = envPairs[at].replace(loader, `--require "${__dirname}/hexrd-hook.cjs"`);
-    if (at >= 0 && restricted.test(`${envPairs[at]} ${args.join(' ')}`)) envPairs[at] = envPairs[at].replace(thisHook, '');
+    if (at >= 0) {
+      envPairs[at] = splitJoinedRequire(envPairs[at]);
+      const lines = [args.join(' '), `node ${envPairs[at]}`]; // the variable adds to Node's command line
+      if (lines.some((line) => needsCommonJS.test(line))) envPairs[at] = envPairs[at].replace(loader, `--require "${__dirname}/hexrd-hook.cjs"`);
+      if (lines.some((line) => restricted.test(line))) envPairs[at] = envPairs[at].replace(thisHook, '');
+    }
     return spawn.call(this, options);
   };
 }
