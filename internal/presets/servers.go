@@ -96,50 +96,20 @@ func ServerURL(value string) string {
 func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 	s, _ := Find(func(s Service) bool { return s.Name == b.GetService() })
 	for _, getenv := range sources {
-		if name := s.InRegion(s.Binding(), getenv).OtherServer(getenv); name != "" {
+		if name, host := s.Region(getenv); name != "" && s.User == "" && !(Service{Targets: b.GetTargets()}).Owns(host) {
+			broker := s.Name
+			if !s.Owns(host) {
+				broker = "custom --to " + s.RegionalURL(host)
+			}
+			return fmt.Errorf("is not bound to %s, which %s names. Put it again with `--broker %s` (that needs the key: see docs/leaving.md)", host, name, broker)
+		}
+		if name := s.InRegion(b, getenv).OtherServer(getenv); name != "" {
 			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
 				"`--broker custom --to URL` or `--broker none` (that needs the key: see docs/leaving.md); "+
 				"otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
-		if name, host := s.Region(getenv); name != "" && s.User == "" && !(Service{Targets: b.GetTargets()}).Owns(host) {
-			return fmt.Errorf("is not bound to %s, which %s names. Put it again with `--broker %s` (that needs the key: see docs/leaving.md)", host, name, s.Name)
-		}
 	}
 	return s.checkUser(b, sources)
-}
-
-// Region returns a variable that selects one of the service's hosts other than the first, and that host. Both may be empty.
-func (s Service) Region(getenv func(string) string) (variable, host string) {
-	for _, name := range s.ServerVariables() {
-		if host := s.RegionOf(ServerURL(getenv(name))); host != "" {
-			return name, host
-		}
-	}
-	return "", ""
-}
-
-// RegionOf returns the host that a URL leads to, if that is one of the service's hosts other than the first. As in Route, the URL
-// may lead there through an outer `hexrd run`.
-func (s Service) RegionOf(base string) (host string) {
-	if s.PerCustomer() || s.Git { // their other hosts are no regions
-		return ""
-	}
-	for i, t := range s.Targets {
-		if _, leads := (Service{Targets: s.Targets[i:]}).Route(base); leads && t.GetHost() != s.Targets[0].GetHost() {
-			return t.GetHost()
-		}
-	}
-	return ""
-}
-
-// InRegion returns the service with the host of its Region first, so that base URLs lead there. It returns the service unchanged
-// if the variables select no region, or one that the binding lacks.
-func (s Service) InRegion(b *hexrv1.Binding, getenv func(string) string) Service {
-	_, host := s.Region(getenv)
-	if i := slices.IndexFunc(b.GetTargets(), func(t *hexrv1.Target) bool { return t.GetHost() == host }); i >= 0 {
-		s.Targets = slices.Concat(b.GetTargets()[i:i+1], s.Targets)
-	}
-	return s
 }
 
 // OwnBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.
@@ -160,15 +130,22 @@ func (s Service) Route(base string) (route string, ok bool) {
 		return "", false
 	}
 	host := s.Targets[0].GetHost()
-	if strings.TrimSuffix(u.Host, ":443") == host {
+	if hostOf(u) == host {
 		return "/" + host + u.EscapedPath(), true
 	}
 	i := strings.Index(u.EscapedPath()+"/", "/"+host+"/")
-	if i < 0 || u.Hostname() != "127.0.0.1" && u.Hostname() != "localhost" {
+	if i < 0 || !isFront(u) {
 		return "", false
 	}
 	return u.EscapedPath()[i:], true
 }
+
+// hostOf returns a URL's host as presets spell it.
+func hostOf(u *url.URL) string {
+	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(u.Host), ":443"), ".")
+}
+
+func isFront(u *url.URL) bool { return u.Hostname() == "127.0.0.1" || u.Hostname() == "localhost" }
 
 // Versioned returns a request's path with the version that some of the host's clients leave out.
 func Versioned(host, path string) string {

@@ -27,8 +27,10 @@ var standInAddresses = []string{
 	"db.acme.example:5432", // it does not speak PostgreSQL, so a trial login fails
 	"eu.api.openai.com:443",
 	"eu.openrouter.ai:443",
+	"gb.api.openai.com:443",
 	"llm.corp.example:8443",
 	"shop.openai.azure.com:443",
+	"us.api.openai.com:443",
 }
 
 // keyHeaders are the headers that the stand-in shows.
