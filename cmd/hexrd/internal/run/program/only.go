@@ -47,7 +47,6 @@ func (a *Access) restrict(only []string) error {
 	for name, path := range a.roles[0].secrets.findNames(a.cfg.Names) {
 		named[name] = cmp.Or(named[name], path)
 	}
-	a.warnOfBaseURLs(all)
 	paths := slices.Collect(maps.Values(named))
 	for path := range all {
 		if !slices.Contains(paths, path) {
@@ -66,7 +65,7 @@ func (a *Access) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo) {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(a.named)), slices.Sorted(maps.Keys(a.namedInFiles))) {
 		service, _ := presets.Of(name)
 		for _, base := range service.ServerVariables() {
-			if exists := all[base] != nil || a.cfg.Dotenv.Get(base) != ""; exists && !a.isNamed(base) {
+			if exists := all[base] != nil || a.cfg.Dotenv.Get(base) != ""; exists && !a.isNamed(base) && a.plain.Vars[base] == "" {
 				a.Say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
 			}
 		}

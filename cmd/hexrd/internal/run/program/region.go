@@ -67,8 +67,12 @@ func (a *Access) keepRegions(ctx context.Context, stored map[string]*hexrv1.Secr
 			}
 			a.plain.Vars[s.variable] = s.value
 		}
-		if a.regions = append(a.regions, named...); len(named) > 0 {
-			a.alignBaseURLs(service, named[0].region, files)
+		region := a.roles.boundRegion(service)
+		if len(named) > 0 {
+			region = named[0].region
+		}
+		if a.regions = append(a.regions, named...); region != "" {
+			a.alignBaseURLs(service, region, files)
 		}
 	}
 	return nil

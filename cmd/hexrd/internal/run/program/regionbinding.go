@@ -42,6 +42,20 @@ func (s agentSecrets) keyFor(service presets.Service) *hexrv1.SecretInfo {
 	return nil
 }
 
+// boundRegion returns a region of the service if that is the only host to which the roles' keys may go, and otherwise "".
+func (rs roles) boundRegion(service presets.Service) string {
+	var hosts []string
+	for _, r := range rs {
+		for _, t := range r.secrets.keyFor(service).GetBinding().GetTargets() {
+			hosts = append(hosts, t.GetHost())
+		}
+	}
+	if hosts = slices.Compact(hosts); len(hosts) != 1 {
+		return ""
+	}
+	return service.RegionOf("https://" + hosts[0])
+}
+
 // isFor reports whether a binding has a host of the service, and not only a gateway's.
 func isFor(service presets.Service, b *hexrv1.Binding) bool {
 	return slices.ContainsFunc(b.GetTargets(), func(t *hexrv1.Target) bool { return !service.IsGateway(t.GetHost()) })
