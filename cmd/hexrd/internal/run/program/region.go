@@ -182,17 +182,20 @@ func (a *Access) withheldRegions(ctx context.Context, service presets.Service, s
 	return named, nil
 }
 
-// alignBaseURLs leads all base URLs of a service to a region, because each client reads only some of them.
+// alignBaseURLs leads all base URLs of a service to a region, because each client reads only some of them. It adds none beside
+// one that names a gateway or a local model, since a client might prefer the new one.
 func (a *Access) alignBaseURLs(service presets.Service, region string, files map[string]dotenv.Variable) {
+	given, hasGateway := map[string]server{}, false
 	for _, name := range service.Base.Variables {
-		var given server
 		if found := a.valuesOf(service, name, files[name]); len(found) > 0 {
-			given = found[0]
+			given[name], hasGateway = found[0], hasGateway || service.IsGateway(found[0].value)
 		}
+	}
+	for _, name := range service.Base.Variables {
 		switch {
-		case given.region != "":
-			a.plain.Vars[name] = "https://" + region + given.path // and no longer to an outer run's front
-		case !service.IsGateway(given.value):
+		case given[name].region != "":
+			a.plain.Vars[name] = "https://" + region + given[name].path // and no longer to an outer run's front
+		case !hasGateway:
 			a.plain.Vars[name] = "https://" + region + service.Base.Path
 		}
 	}
