@@ -1,4 +1,4 @@
-"""The recipes of hexr.redact with the real loguru and Sentry. Run by `make test-python-hosts`."""
+"""The recipes of hexr.redact, and injected values, with the real loguru, Sentry and Rich. Run by `make test-python-hosts`."""
 
 from __future__ import annotations
 
@@ -90,3 +90,37 @@ def test_sentry(vault: VaultClient, tmp_path: Path, envelopes: list[str]) -> Non
     for before in ("searching with ", "crumb ", "log ", "span ", '"X-Search":"\''):
         assert before + GONE in sent
     assert not [line[:600] for line in sent.splitlines() if shows_key(line)]
+
+
+INJECTED = """
+import sys, rich.console, sentry_sdk, sentry_sdk.transport
+from loguru import logger
+from hexr.vault import inject_secrets
+
+class Printing(sentry_sdk.transport.Transport):
+    def capture_envelope(self, envelope):
+        print(envelope.serialize().decode(), file=sys.stderr)
+
+@inject_secrets(text="LONG_KEY", raw="LONG_KEY")
+def search(text: str, raw: bytes):
+    headers = {"X-Search": text}
+    return len(text) / len(raw) / len(headers) / 0
+
+try:
+    search()
+except ZeroDivisionError:
+"""
+
+REPORTERS = {
+    "sentry": 'sentry_sdk.init("http://public@127.0.0.1/1", transport=Printing); sentry_sdk.capture_exception()',
+    "rich": "rich.console.Console(stderr=True, width=300).print_exception(show_locals=True)",
+    "loguru": 'logger.exception("failed")',
+}
+
+
+@pytest.mark.parametrize("reporter", REPORTERS)
+def test_a_default_report_shows_no_injected_value(vault: VaultClient, tmp_path: Path, reporter: str) -> None:
+    vault.put("LONG_KEY", KEY * 8)  # Rich shortens a value of over 80 characters
+    report = run(tmp_path, f"{INJECTED}    {REPORTERS[reporter]}")
+    assert "X-Search" in report and GONE in report
+    assert not shows_key(report)

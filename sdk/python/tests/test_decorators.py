@@ -90,6 +90,8 @@ def test_with_vault() -> None:
 
     assert f("OPENAI_API_KEY") == "sk-open"
     assert list(inspect.signature(f).parameters) == ["path"]
+    with pytest.raises(TypeError, match="multiple values"):
+        f(path="OPENAI_API_KEY", vault=None)  # type: ignore[call-arg]
 
     @with_vault
     async def tool(vault: VaultClient, path: str) -> str:

@@ -37,8 +37,8 @@ def test_langchain() -> None:
 
 
 @pytest.mark.long
-def test_langchain_drops_a_hidden_argument() -> None:
-    """docs/python-reference.md calls these tools safe from a model that guesses the name of a secret's parameter."""
+def test_langchain_never_passes_a_hidden_argument() -> None:
+    """These tools keep working if a model guesses the name of a secret's parameter. One without a schema is refused."""
     tools = pytest.importorskip("langchain_core.tools")
     schema = pytest.importorskip("pydantic").create_model("Arguments", query=(str, ...))
 
@@ -50,6 +50,8 @@ def test_langchain_drops_a_hidden_argument() -> None:
     guessed = {"query": "q", "OPENAI_API_KEY": "x"}
     assert subclass(name="search", description="Searches.", args_schema=schema).invoke(guessed) == 7
     assert tools.tool(secrets_batch(["OPENAI_API_KEY"])(tool)).invoke(guessed) == "q 3 7"
+    with pytest.raises(TypeError, match="is injected"):
+        subclass(name="search", description="Searches.").invoke(guessed)
 
 
 @pytest.mark.filterwarnings("ignore:'asyncio.iscoroutinefunction':DeprecationWarning")  # AutoGen's own call

@@ -118,7 +118,7 @@ def test_the_event_loop_closes_a_generator_once(caplog: pytest.LogCaptureFixture
             await asyncio.sleep(0)
             closed.append(True)
 
-    unfinished = stream(OPENAI_API_KEY="given")
+    unfinished = stream()
 
     async def main() -> None:
         await anext(unfinished)

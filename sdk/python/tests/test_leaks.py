@@ -158,8 +158,7 @@ def test_errors_of_the_network(become: Callable[..., str], agent: str, kind: str
 
 
 @pytest.mark.parametrize("order", ["agent outside", "agent inside"])
-def test_a_failing_body_shows_its_own_frame_alone(vault: VaultClient, agent: str, order: str) -> None:
-    """The docs name it: an injected str is a variable of the function's own frame."""
+def test_a_failing_body_shows_no_injected_value(vault: VaultClient, agent: str, order: str) -> None:
     vault.put("K", SENTINEL)
     tenant, _, name = agent.partition("/")
     decorators = [secrets_batch(["K"]), hexr_agent(name=name, tenant=tenant)]
@@ -170,14 +169,16 @@ def test_a_failing_body_shows_its_own_frame_alone(vault: VaultClient, agent: str
     def wrapped(K: Secret) -> None:
         raise ValueError("of the body")
 
-    for function, own in ((body, True), (wrapped, False)):
+    def raw(K: bytes) -> None:
+        raise ValueError("of the body")
+
+    for function in (body, wrapped, raw):
         main: Any = function
         for decorate in decorators if order == "agent outside" else reversed(decorators):
             main = decorate(main)
         with pytest.raises(ValueError, match="of the body") as caught:
             main()
-        assert SENTINEL not in dump(caught.value, ours_only=True)
-        assert (SENTINEL in dump(caught.value, ours_only=False)) is own
+        assert SENTINEL not in dump(caught.value, ours_only=False)
 
 
 def test_logs_of_every_library(vault: VaultClient, caplog: pytest.LogCaptureFixture) -> None:

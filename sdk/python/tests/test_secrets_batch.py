@@ -16,7 +16,7 @@ from hexr import (
     Secret,
     _default,
 )
-from hexr.vault import secrets_batch
+from hexr.vault import inject_secrets, secrets_batch
 
 pytestmark = pytest.mark.usefixtures("two_secrets")
 
@@ -33,7 +33,6 @@ def test_sync() -> None:
     assert list(inspect.signature(f).parameters) == ["a", "b", "c"]
     assert set(typing.get_type_hints(f)) == {"a", "b", "c", "return"}
     assert f.__wrapped__(1, "a", 2, db_pass_word_v1="b") == (1, "a", 2, "b", 3)  # type: ignore[attr-defined]
-    assert f(1, OPENAI_API_KEY="of a caller") == (1, "of a caller", 2, "pw", 3)
 
 
 def test_several_arguments_and_kinds() -> None:
@@ -64,14 +63,32 @@ def test_defaults_of_parameters() -> None:
     assert f() == ("sk-open", "of its own")
 
 
-def test_what_is_passed_is_not_fetched(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv("HEXR_ADDR")  # there is no cluster to ask
+@pytest.mark.parametrize("inject", [secrets_batch("URL", "OPENAI_API_KEY"), inject_secrets(URL="none")])
+def test_a_caller_cannot_replace_a_secret(inject: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("HEXR_ADDR")  # nothing is fetched first
 
+    def tool(query: str, URL: str = "optional", OPENAI_API_KEY: str = "") -> None: ...
+    def rest(query: str, **others: str) -> None: ...
+    async def coroutine(query: str, **others: str) -> None: ...
+    def generator(query: str, **others: str) -> Iterator[None]:
+        yield
+
+    arguments = {"query": "q", "URL": "https://of-the-model.invalid"}
+    for function, finish in ((tool, id), (rest, id), (coroutine, asyncio.run), (generator, next)):
+        with pytest.raises(TypeError, match="URL is injected.*hexr_secrets") as refused:
+            finish(inject(function)(**arguments))
+        assert "of-the-model" not in str(refused.value)
+    with pytest.raises(TypeError, match="too many positional"):
+        inject(lambda query, *, URL, **others: None)(*arguments.values())
+
+
+def test_stacked_decorators_and_other_keywords_pass() -> None:
     @secrets_batch("OPENAI_API_KEY")
-    def f(OPENAI_API_KEY: str) -> str:
-        return OPENAI_API_KEY
+    @inject_secrets(password="db/pass-word.v1")
+    def f(OPENAI_API_KEY: str, password: str, **rest: str) -> Any:
+        return OPENAI_API_KEY, password, rest
 
-    assert f(OPENAI_API_KEY="x") == "x"
+    assert f(openai_api_key="x") == ("sk-open", "pw", {"openai_api_key": "x"})
 
 
 def test_optional_secret_annotation() -> None:

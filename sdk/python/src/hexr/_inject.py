@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 from . import _annotations, _context
 from ._api import listed
 from ._call import Call, wrap
+from ._injected import InjectedBytes, InjectedStr
 from ._roles.calls import as_declared
 from ._roles.placeholders import may_wait, placeholder
 from ._secret import Secret
@@ -30,13 +31,13 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
         ask("Why?")
 
     They are fetched in one round trip before the body, at each call. A parameter annotated ``Secret`` gets the wrapped
-    type, ``bytes`` bytes, any other a ``str``. One with a default has that where there is no such secret, and what a
-    caller passes by name is not fetched. The signature that others see, and schemas of tools, have none of them.
-    So never pass on a model's arguments unchecked: they could replace one of them, such as the URL that a key is sent to.
+    type, ``bytes`` bytes, any other a ``str``. One with a default has that where there is no such secret.
+    The signature that others see, and schemas of tools, have none of them. In a test, use the fixture ``hexr_secrets``.
+    A value's repr is ``[redacted]``, so error reports do not show it. Pass ``str(KEY)`` to code that needs an exact ``str``.
     For a key that only brokers may use it gets the placeholder that `hexrd run` set.
     Takes functions, coroutine functions, generator functions and asynchronous ones.
 
-    Raises BatchError, with the paths of all that are missing or denied.
+    Raises BatchError, with the paths of all that are missing or denied, and TypeError if a caller passes one of them.
     """
     if any(callable(given) for given in paths):
         raise TypeError('specify at least one secret: @secrets_batch("PATH")')
@@ -84,7 +85,13 @@ class _Injection:
 
     def bind(self, given: Call) -> Call:
         """Passes by name the arguments that stand behind a secret. Raises TypeError if the arguments don't fit."""
-        self.visible.bind(*given.args, **{name: value for name, value in given.kwargs.items() if name not in self.paths})
+        for name in self.paths:
+            if name in given.kwargs:  # a model could choose the URL that a key is sent to
+                raise TypeError(
+                    f"the argument {name} is injected, so a caller cannot pass it: remove it. "
+                    "In a test, supply the secret with the fixture hexr_secrets"
+                )
+        self.visible.bind(*given.args, **given.kwargs)
         if self.first_secret is None:
             return given
         named = [*zip(self.visible.parameters, given.args, strict=False)][self.first_secret :]
@@ -95,7 +102,7 @@ class _Injection:
         return {path: Secret(path, text) for path in self.paths.values() if (text := placeholder(path))}
 
     def missing(self, call: Call) -> tuple[list[str], list[str]]:
-        """The paths of what the caller did not pass, and those of them that there may be no secret of."""
+        """The paths that still have to be fetched, and those of them that there may be no secret of."""
         names = [name for name in self.paths if name not in call.kwargs]
         required = {self.paths[name] for name in names if name not in self.optional}
         paths = [self.paths[name] for name in names]
@@ -137,7 +144,15 @@ def _kind(function: Callable[..., Any], parameter: inspect.Parameter | None) -> 
     with contextlib.suppress(Exception):  # a name that only a type checker knows: the text has to do
         annotation = typing.get_type_hints(alone, getattr(inspect.unwrap(function), "__globals__", {}))["it"]
     words = re.findall(r"\w+", str(annotation))
-    return _whole if "Secret" in words else Secret.reveal_bytes if "bytes" in words else Secret.reveal
+    return _whole if "Secret" in words else _bytes if "bytes" in words else _text
+
+
+def _text(secret: Secret) -> str:
+    return InjectedStr(secret.reveal())
+
+
+def _bytes(secret: Secret) -> bytes:
+    return InjectedBytes(secret.reveal_bytes())
 
 
 def _whole(secret: Secret) -> Secret:
