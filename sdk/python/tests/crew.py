@@ -31,6 +31,12 @@ def crew(cluster: DevCluster) -> Iterator[None]:
         yield
 
 
+class FrameworkObject:
+    """Stands for a class of a tested framework. Only their objects can get a role."""
+
+    __module__, __slots__ = "crewai.stand_in", ()
+
+
 def who(*_: object) -> str:
     return vault.get("WHO")
 

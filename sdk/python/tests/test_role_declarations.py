@@ -20,11 +20,11 @@ import pytest
 from hexr import IdentityError, _telemetry, hexr_agent, vault
 from hexr.testing import DevCluster
 
-from .crew import as_researcher, as_writer, who
+from .crew import FrameworkObject, as_researcher, as_writer, who
 from .crew import crew as crew
 
 
-class Base:
+class Base(FrameworkObject):
     secret = vault.SecretProperty("WHO")
     partial = functools.partialmethod(who, 1)
     cached = functools.cache(who)
@@ -73,7 +73,7 @@ def test_what_cannot_have_a_role(target: object) -> None:
 
 
 def test_an_object_raises_if_the_process_lacks_its_role() -> None:
-    class Editor:
+    class Editor(FrameworkObject):
         def run(self) -> None:
             pytest.fail("it ran")
 
@@ -132,7 +132,7 @@ def test_a_methods_own_declaration_holds_in_its_helpers() -> None:
 
 def test_a_frozen_object_with_slots() -> None:
     @dataclasses.dataclass(frozen=True, slots=True)
-    class Tool:
+    class Tool(FrameworkObject):
         name: str
         run = who
 
@@ -250,6 +250,8 @@ def forbid_blocking(event, _):
     assert event != "socket.connect" or threading.current_thread() is not threading.main_thread()
 
 class Graph:
+    __module__ = "langchain_core.stand_in"
+
     def start(self):
         return asyncio.get_running_loop().run_in_executor(None, vault.get, "WHO")
 

@@ -15,7 +15,7 @@ import pytest
 
 from hexr import IdentityError, VaultClient, vault
 
-from .crew import AS, in_thread, who
+from .crew import AS, FrameworkObject, in_thread, who
 from .crew import crew as crew
 
 DEPTH = 5
@@ -25,7 +25,7 @@ Body = Callable[[], None]
 Declare = Callable[[Any], Any]
 
 
-class Tool:
+class Tool(FrameworkObject):
     cached = vault.SecretProperty("WHO", cache=True)
 
     def _run(self, body: Body) -> None:

@@ -150,6 +150,8 @@ from hexr import VaultClient, hexr_agent
 client = VaultClient()
 
 class Agent:
+    __module__ = "crewai.stand_in"
+
     def run(self):
         client.put("OWN", "mine", scope="writer")
         threading.Thread(target=lambda: print(client.get("OWN"))).start()

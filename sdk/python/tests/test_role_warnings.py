@@ -1,4 +1,4 @@
-"""Decorating an object that may lose its role logs a warning. These tests run under -W error, like all others."""
+"""An object that may lose its role is refused, or draws a warning if it is callable. These tests run under -W error."""
 
 from __future__ import annotations
 
@@ -13,25 +13,26 @@ from hexr import vault
 from .crew import as_researcher, as_writer, who
 
 
+@pytest.mark.parametrize("module", ["pydantic_ai.agent", "agents.agent", "__main__"])
+def test_an_object_of_an_unknown_framework_is_refused(caplog: pytest.LogCaptureFixture, module: str) -> None:
+    cls = type("Own", (), {"__module__": module})
+    obj = cls()
+    with pytest.raises(TypeError, match=f"{module}.Own object cannot have a role.*Decorate each tool's function"):
+        as_writer(obj)
+    assert type(obj) is cls and not vars(obj) and not caplog.records
+
+
 @pytest.mark.parametrize(
-    ("name", "members", "why"),
-    [
-        ("Plain", {}, "as the caller"),
-        ("Own", {"__module__": "agents.agent"}, "as the caller"),
-        ("Callable", {"__call__": who}, "the object is unchanged"),
-        ("Descriptor", {"__call__": who, "__get__": who}, "the object is unchanged"),
-    ],
+    ("name", "members"), [("Callable", {"__call__": who}), ("Descriptor", {"__call__": who, "__get__": who})]
 )
-def test_one_warning_for_each_class(
-    caplog: pytest.LogCaptureFixture, name: str, members: dict[str, object], why: str
-) -> None:
+def test_one_warning_for_each_class(caplog: pytest.LogCaptureFixture, name: str, members: dict[str, object]) -> None:
     cls = type(name, (), members)
     as_researcher(copy.copy(as_writer(cls())))
     as_researcher(cls())
 
     (record,) = caplog.records
     assert (record.name, record.levelname) == ("hexr", "WARNING")
-    for part in (f".{name} object", why, "role=...)\n    def "):
+    for part in (f".{name} object", "the object is unchanged", "role=...)\n    def "):
         assert part in record.message
 
 

@@ -46,7 +46,8 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
     In the dev cluster, a declaration of one of a project's agents also accepts the others, as under `hexrd run --as dev/shop-live`.
 
     In CrewAI, AutoGen, LangGraph and the OpenAI Agents SDK, ``as_writer(agent)`` also works: it changes an agent or a tool
-    in place, and its copies keep the role. Any other object may lose its role, so decorating it logs a warning.
+    in place, and its copies keep the role. Any other object could lose its role, so decorating it raises TypeError,
+    unless it is callable: the result is then a function that has the role.
 
     A call of a function, or of a class's own public method, is a span ``invoke_agent NAME``. Other arguments (resources,
     regions, description, ...) are kept in ``__hexr_agent__.metadata``.
@@ -56,9 +57,8 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
     def decorate(target: F) -> F:
         if not callable(target):
             objects.declare(target, agent)
-            untested.warn(target)
             return target
-        untested.warn(target)
+        untested.warn_of_callable(target)
         wrapped: Any = _class(agent, target) if inspect.isclass(target) else _function(agent, target)
         wrapped.__hexr_agent__ = agent
         return cast(F, wrapped)

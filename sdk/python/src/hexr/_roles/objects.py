@@ -11,7 +11,7 @@ from typing import Any
 
 from .. import _context
 from .._context import Agent
-from . import classes
+from . import classes, untested
 from .calls import run_as
 
 _declared: weakref.WeakValueDictionary[int, object] = weakref.WeakValueDictionary()  # by id; their copies are not here
@@ -22,6 +22,7 @@ def declare(obj: object, agent: Agent) -> None:
     kind: Any = type(obj)
     if hasattr(kind, "__get__"):
         raise TypeError("put @hexr_agent below @property, @classmethod and similar decorators")
+    untested.refuse(obj)
     if _was_moved(obj) and kind.__hexr_agent__ != agent and (id(obj) in _declared or not kind.__weakrefoffset__):
         raise TypeError("this object already has another role: create one for each role")
     if _derives(kind, _AGENT):

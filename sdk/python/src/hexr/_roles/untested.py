@@ -1,4 +1,4 @@
-"""Warns of decorated objects that may lose their role: frameworks return lazy objects, rebuild agents and take their tools."""
+"""Objects that may lose their role: frameworks return lazy objects, rebuild agents and take their tools."""
 
 from __future__ import annotations
 
@@ -23,21 +23,27 @@ _TESTED = (
     "agents.tool_guardrails.",
 )
 
-_WARNING = """\
-@hexr_agent cannot guarantee the role of a %s object: %s. \
+_ADVICE = """\
 Decorate each tool's function instead, create each model's key inside its role, and run the framework outside any role:
     @hexr_agent(name=..., tenant=..., role=...)
     def my_tool(text: str) -> str: ..."""
 
 
-def warn(target: object) -> None:
-    """Logs one warning for each class, unless target is a class, a function or an object of a tested framework."""
-    names = [f"{cls.__module__}.{cls.__qualname__}" for cls in type(target).__mro__]
-    if callable(target):
-        if not inspect.isclass(target) and not _is_function(target):
-            _warn_once(names[0], "only the returned function has the role, and the object is unchanged")
-    elif not any(name.startswith(_TESTED) for name in names):
-        _warn_once(names[0], "a framework may run its tools and model as the caller")
+def refuse(obj: object) -> None:
+    """Raises TypeError unless the object belongs to a tested framework."""
+    if not any(_name(cls).startswith(_TESTED) for cls in type(obj).__mro__):
+        why = "a framework may run its tools and model as the caller"
+        raise TypeError(f"a {_name(type(obj))} object cannot have a role: {why}. {_ADVICE}")
+
+
+def warn_of_callable(target: object) -> None:
+    """Logs one warning for each class of callable objects, unless target is a class or a function."""
+    if not inspect.isclass(target) and not _is_function(target):
+        _warn_once(_name(type(target)))
+
+
+def _name(cls: type) -> str:
+    return f"{cls.__module__}.{cls.__qualname__}"
 
 
 def _is_function(target: object) -> bool:
@@ -49,5 +55,10 @@ def _is_function(target: object) -> bool:
 
 
 @functools.cache
-def _warn_once(name: str, why: str) -> None:
-    logging.getLogger("hexr").warning(_WARNING, name, why)  # warnings.warn would raise under -W error
+def _warn_once(name: str) -> None:
+    logging.getLogger("hexr").warning(  # warnings.warn would raise under -W error
+        "@hexr_agent cannot guarantee the role of a %s object: "
+        "only the returned function has the role, and the object is unchanged. %s",
+        name,
+        _ADVICE,
+    )
