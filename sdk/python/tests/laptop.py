@@ -10,6 +10,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -19,7 +20,10 @@ from hexr.testing import find_hexrd
 from .conftest import NO_TELEMETRY
 from .fakes import ANSWERS, certified
 
-HOSTS = ("api.openai.com", "api.github.com", "api.anthropic.com", "api.groq.com", "api.deepseek.com", "api.acme.test")
+HOSTS = (
+    *("api.openai.com", "eu.api.openai.com", "api.github.com", "api.anthropic.com"),
+    *("api.groq.com", "api.deepseek.com", "api.acme.test"),
+)
 
 
 @dataclass
@@ -28,6 +32,7 @@ class Laptop:
     env: dict[str, str] = field(default_factory=dict)
     received: list[tuple[str, dict[str, Any]]] = field(default_factory=list)  # the key and body of each request
     paths: list[str] = field(default_factory=list)  # of each request
+    headers: list[Message] = field(default_factory=list)  # of each POST
 
     def sh(self, script: str, status: int = 0) -> subprocess.CompletedProcess[str]:
         """Runs a shell script in the home directory, and checks its exit status."""
@@ -77,6 +82,7 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             laptop.received.append((self.headers.get("Authorization", "").removeprefix("Bearer "), request))
             laptop.paths.append(self.path)
+            laptop.headers.append(self.headers)
             answer, streams = completion(request), request.get("stream")
             body = (events(answer) if streams else json.dumps(answer)).encode()
             self.send_response(200)

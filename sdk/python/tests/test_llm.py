@@ -130,8 +130,8 @@ def test_anthropic(keys: None, server: Provider, spans: Spans) -> None:
 
 
 def test_a_failure_names_the_variable_that_was_not_heard(keys: None, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("OPENAI_BASE_URL", "http://127.0.0.1:8")
-    with pytest.raises(ProviderError, match="OPENAI_BASE_URL changed after hexr was imported"):
+    monkeypatch.setenv("OPENAI_ORG_ID", "org-late")
+    with pytest.raises(ProviderError, match="OPENAI_ORG_ID changed after hexr was imported"):
         hexr_llm(provider="openai", model="m", prompt="p", base_url="http://127.0.0.1:9")
 
 

@@ -16,6 +16,7 @@ import trio
 import uvloop
 
 from hexr import AsyncVaultClient, HexrError, VaultClient, async_hexr_llm, hexr_llm
+from hexr._startup import ENVIRONMENT
 
 from .conftest import PROVIDERS, eventually
 from .fakes import Provider, certified, provider
@@ -79,7 +80,7 @@ def test_a_patched_http_client_counts_after_a_call(server: Provider, monkeypatch
 @pytest.mark.parametrize("prompt", ["Hi", [1]], ids=["refused", "invalid"])
 def test_no_traceback_shows_the_base_url(server: Provider, monkeypatch: pytest.MonkeyPatch, prompt: Any) -> None:
     """One from `hexrd run` has a password in its path."""
-    monkeypatch.setattr("hexr._llm.OpenAI.base_url", f"{server.url}/{SENTINEL}/api.openai.com/v1")
+    monkeypatch.setitem(ENVIRONMENT, "OPENAI_BASE_URL", f"{server.url}/{SENTINEL}/api.openai.com/v1")
     server.status = 401
     with pytest.raises(HexrError, match="401|prompt must be") as failed:
         hexr_llm(provider="openai", model="m", prompt=prompt, secret="KEY")

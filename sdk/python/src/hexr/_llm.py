@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import json
 import logging
 import math
@@ -11,18 +10,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from importlib import import_module
 from typing import Any
-from urllib.parse import urlsplit
 
 from . import _descriptors, _llm_chunks, _llm_errors
 from ._api import error
 from ._cloud.role import CloudToken
 from ._extras import explain_import
-from ._llm_http import on_this_machine, through_broker
-from ._placeholders import any_role_has
+from ._llm_route import Endpoints
 from ._roles.placeholders import placeholder, variable
 from ._spiffe import Declared
-from ._startup import ENVIRONMENT, changed
-from .errors import AccessDeniedError, HexrError, InvalidRequestError, ProviderError
+from ._startup import changed
+from .errors import HexrError, InvalidRequestError, ProviderError
 
 _log = logging.getLogger("hexr")  # warnings.warn would raise under -W error
 
@@ -65,8 +62,12 @@ class OpenAI:
     """How the client library of OpenAI is used."""
 
     name, secret = "openai", "OPENAI_API_KEY"
-    own_url = "https://api.openai.com/v1"
-    base_url = ENVIRONMENT.get("OPENAI_BASE_URL") or own_url
+    endpoints = Endpoints(
+        own="https://api.openai.com/v1",
+        variable="OPENAI_BASE_URL",
+        other_variable="OPENAI_API_BASE",
+        regional=r"https://[a-z]{2}\.api\.openai\.com/v1/?",
+    )
 
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:
         if system is not None:
@@ -118,8 +119,7 @@ class Anthropic:
     """How the client library of Anthropic is used."""
 
     name, secret = "anthropic", "ANTHROPIC_API_KEY"
-    own_url = "https://api.anthropic.com"
-    base_url = ENVIRONMENT.get("ANTHROPIC_BASE_URL") or own_url
+    endpoints = Endpoints(own="https://api.anthropic.com", variable="ANTHROPIC_BASE_URL")
 
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:
         if system is not None:
@@ -287,35 +287,6 @@ def _repeatable(fields: dict[str, Any]) -> dict[str, Any]:
     return {name: list(value) if hasattr(value, "__next__") else value for name, value in fields.items()}
 
 
-@functools.lru_cache(maxsize=64)
-def _check(url: str) -> str:
-    parts = urlsplit(url)
-    encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
-    if not parts.hostname or parts.username or not encrypted:
-        raise InvalidRequestError("the provider's base URL must be https, or http on this machine")
-    return url
-
-
-def _route(
-    provider: OpenAI | Anthropic, secret: str | None, base_url: str | None, declared: Declared | None, deadline: float
-) -> tuple[str, str]:
-    """The base URL for that key, and its placeholder if it has one. A plain key goes past the broker, which takes none."""
-    text = placeholder(secret, declared, deadline) if secret else variable(provider.secret, declared, deadline)
-    if base_url and base_url.rstrip("/") != provider.base_url.rstrip("/"):
-        _check(base_url)
-        if url := through_broker(base_url) if text else base_url:
-            return url, text
-        raise AccessDeniedError(
-            "the key is hidden, and this base URL does not lead through the broker: pass that service's key as secret=. "
-            "If the proxy is off, also start the program with `hexrd run --proxy=only`",
-            code="PERMISSION_DENIED",
-            reason="BROKERED",
-            path=secret or provider.secret,
-        )
-    is_broker = any_role_has(provider.secret) and provider.base_url.endswith(provider.own_url.removeprefix("https:/"))
-    return provider.own_url if is_broker and not text else _check(provider.base_url), text
-
-
 def question(
     provider: str | None,
     model: str | None,
@@ -339,5 +310,9 @@ def question(
     except (TypeError, ValueError):
         raise InvalidRequestError('prompt must be a str, or messages such as {"role": "user", "content": "Why?"}') from None
     messages, options = [_repeatable(message) for message in messages], _repeatable(options)
-    url, stand_in = _route(chosen, secret, base_url, declared, deadline)  # last, so that no traceback shows the URL
-    return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})
+    stand_in = placeholder(secret, declared, deadline) if secret else variable(chosen.secret, declared, deadline)
+    secret = secret or chosen.secret
+    url = chosen.endpoints.route(base_url, hidden=bool(stand_in), secret=secret)
+    if isinstance(url, HexrError):
+        raise url
+    return Question(chosen, stand_in, secret, url, timeout, system, messages, {"model": model, **options})

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from . import _descriptors
 from ._llm_trust import tls_context
-from ._startup import ENVIRONMENT, LOCAL_URLS
+from ._startup import BROKER_URL, ENVIRONMENT, LOCAL_URLS
 from .errors import InvalidRequestError
 
 # Probes keep a NAT from dropping the connection while a model thinks. macOS calls the first option TCP_KEEPALIVE.
@@ -62,6 +62,11 @@ def through_broker(url: str) -> str | None:
     return url if on_this_machine(urlsplit(proxy_for(url) or "").hostname or "") else None  # `hexrd run --proxy`
 
 
+def past_broker(url: str) -> str:
+    """The service's own URL if url is one of the broker's base URLs. Any other URL is returned as it is."""
+    return f"https://{service}" if (service := _behind(url)) else url
+
+
 def service_host(url: str) -> str:
     """The host that the broker forwards to, if url is one of its base URLs."""
     return _behind(url).partition("/")[0]
@@ -69,8 +74,8 @@ def service_host(url: str) -> str:
 
 def _behind(base: str) -> str:
     """The host and path in a base URL of the broker. They follow its password, and sometimes a default placeholder."""
-    found = re.fullmatch(r"http://127\.0\.0\.1:\d+/[^/]+(?:/hexr~[^/]+)?/([^/]+\..*?)/*", base)
-    return found[1] if found else ""
+    found = re.fullmatch(BROKER_URL + r"(?:hexr~[^/]+/)?([^/]+\..*?)/*", base)
+    return found[2] if found else ""
 
 
 @functools.lru_cache(maxsize=64)

@@ -51,8 +51,3 @@ def _named_in(text: str) -> str:
     """A variable's placeholder without its lead and its role's tag. In a database's URL, it is the end of the password."""
     _, mark, rest = text.partition(_startup.PLACEHOLDER)
     return mark + rest.partition("@")[0].partition("~~")[0]
-
-
-def any_role_has(name: str) -> bool:
-    """Whether the variable is a placeholder for any role. The service's base URL then leads to the broker."""
-    return any(_startup.PLACEHOLDER in its.get(name, "") for its in (_startup.ENVIRONMENT, *_rolesfile.roles.values()))

@@ -7,12 +7,12 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from . import _loaded
+from ._startup import BROKER_URL
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import Span
 
-_BASE_URL = re.compile(r"http://127\.0\.0\.1:\d+/([a-z2-7]{26})/")
-_KEYS = "|".join({found[1] for value in os.environ.values() if (found := _BASE_URL.match(value))})
+_KEYS = "|".join({found[1] for value in os.environ.values() if (found := re.match(BROKER_URL, value))})
 
 _protected: list[object] = []  # tracer providers
 

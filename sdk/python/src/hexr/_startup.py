@@ -9,7 +9,11 @@ import time
 
 PLACEHOLDER = "hexr~"  # marks the text that `hexrd run` sets instead of a key that only brokers may use
 
-_NAMES = ("OPENAI_BASE_URL", "OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "ANTHROPIC_BASE_URL", "SSL_CERT_FILE", "SSL_CERT_DIR")
+# How the broker's base URLs start. The group is their password, which is hexadecimal under `hexrd project env`.
+BROKER_URL = r"http://127\.0\.0\.1:\d+/([a-z2-7]{26}|[0-9a-f]{32})/"
+
+_FIXED = ("OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "SSL_CERT_FILE", "SSL_CERT_DIR")  # a later value never counts
+_NAMES = (*_FIXED, "OPENAI_BASE_URL", "OPENAI_API_BASE", "ANTHROPIC_BASE_URL", "ANTHROPIC_CUSTOM_HEADERS")
 
 
 def _stands_for_secret(value: str) -> bool:
@@ -30,5 +34,13 @@ TIME = time.monotonic()
 
 
 def changed() -> list[str]:
-    """The variables that have another value by now, as after a test's setenv."""
-    return [name for name in _NAMES if os.environ.get(name) != ENVIRONMENT.get(name)]
+    """The variables whose present value is ignored, as after a test's setenv."""
+    return [name for name in _FIXED if os.environ.get(name) != ENVIRONMENT.get(name)]
+
+
+def anthropic_workspace() -> dict[str, str]:
+    """The header that a key for several workspaces needs. The other custom headers could name another Host, or another key.
+    If the variable was not set at the import, a later value counts, as after load_dotenv."""
+    lines = ENVIRONMENT.get("ANTHROPIC_CUSTOM_HEADERS") or os.environ.get("ANTHROPIC_CUSTOM_HEADERS", "")
+    headers = (line.partition(":") for line in lines.split("\n"))
+    return {name.strip(): value.strip() for name, _, value in headers if name.strip().lower() == "anthropic-workspace-id"}

@@ -9,7 +9,7 @@ from .. import _threads
 from .._llm import Question
 from .._llm_http import configured, proxy_for
 from .._llm_libraries import Library, libraries
-from .._startup import ENVIRONMENT
+from .._startup import ENVIRONMENT, anthropic_workspace
 
 _CONNECT_TIMEOUT = 10.0  # seconds
 
@@ -26,7 +26,7 @@ def http_client(library: Library, url: str) -> Any:
 
 
 def provider_client(library: Library, asked: Question, key: dict[str, str]) -> Any:
-    """A client of the provider's library that heeds no change of the environment since hexr was imported."""
+    """A client of the provider's library that takes from the environment only what `_startup` allows."""
     module = library.module
     make = module.OpenAI if asked.provider.name == "openai" else module.Anthropic
     if library.httpx is None:  # a test's mock, which may have nothing but that class
@@ -38,7 +38,9 @@ def provider_client(library: Library, asked: Question, key: dict[str, str]) -> A
     client = make(**key, base_url=asked.base_url, timeout=timeout, http_client=http)
     client._platform = library.platform  # each new asynchronous client would look it up in a thread
     # The library has just read these from the environment, and has no option against that.
-    client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
-    if asked.provider.name == "openai":
+    if asked.provider.name == "anthropic":
+        client._custom_headers = anthropic_workspace()
+    else:
+        client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS could name another Host, or another key
         client.organization, client.project = ENVIRONMENT.get("OPENAI_ORG_ID"), ENVIRONMENT.get("OPENAI_PROJECT_ID")
     return client
