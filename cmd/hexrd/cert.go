@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+	"github.com/hexrdev/hexrd/internal/unsealkind"
+	"github.com/hexrdev/hexrd/server/unseal"
 )
 
 // certFlags are the flags that all `hexrd cert` commands share.
@@ -22,8 +25,7 @@ type certFlags struct {
 	ttl        time.Duration
 }
 
-func (f *certFlags) keyFile() string         { return cmp.Or(f.caKey, filepath.Join(f.dir, certdir.CAKeyFile)) }
-func (f *certFlags) lifetime() time.Duration { return cmp.Or(f.ttl, certdir.DefaultTTL) }
+func (f *certFlags) keyFile() string { return cmp.Or(f.caKey, filepath.Join(f.dir, certdir.CAKeyFile)) }
 
 // withCA returns a command's RunE, which opens the CA first, and ends with a warning if the CA is in its last year.
 func (f *certFlags) withCA(do func(*cobra.Command, *certdir.CA, []string) error) func(*cobra.Command, []string) error {
@@ -42,15 +44,16 @@ func newCertCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "cert", Short: "Create and renew certificates, for clusters without SPIRE"}
 	cmd.PersistentFlags().StringVar(&f.dir, "dir", ".", "directory of the CA and its certificates")
 	cmd.PersistentFlags().StringVar(&f.caKey, "ca-key", "", "file with the CA's private key (default: ca.key in --dir)")
-	cmd.PersistentFlags().Var(lifetimeFlag{durationFlag{&f.ttl}}, "ttl", "lifetime of the certificates (default: 365d, or the other nodes' longer one; renew keeps each one's lifetime)")
+	cmd.PersistentFlags().Var(lifetimeFlag{durationFlag{&f.ttl}}, "ttl",
+		"lifetime of the certificates (default: the CA's for nodes, services and the first operator, 365d for others; renew keeps each one's)")
 	cmd.AddCommand(newCertInitCommand(f), newCertIssueCommand(f), newCertListCommand(f), newCertRenewCommand(f), newCertManifestCommand(f))
 	return cmd
 }
 
 // firstCertificates are the flags of `hexrd cert init`.
 type firstCertificates struct {
-	nodes, hosts   []string
-	operator, from string
+	nodes, hosts, unseal []string
+	operator, from       string
 }
 
 func (c firstCertificates) plan(f *certFlags, domain string) (p certdir.Plan, err error) {
@@ -66,10 +69,18 @@ func (c firstCertificates) plan(f *certFlags, domain string) (p certdir.Plan, er
 	if p.TrustDomain, err = spiffeid.TrustDomainFromString(domain); err != nil {
 		return p, err
 	}
-	if p.Requests, err = certdir.FirstNodes(p.TrustDomain, c.nodes, c.hosts, f.lifetime()); err != nil || c.operator == "" {
+	if p.Requests, err = certdir.FirstNodes(p.TrustDomain, c.nodes, c.hosts, f.ttl); err != nil {
 		return p, err
 	}
-	operator, err := certdir.NewRequest(p.TrustDomain, "/hexr/operator/"+c.operator, f.lifetime())
+	for _, name := range c.unseal {
+		if _, err := unseal.Parse(name); err != nil {
+			return p, err
+		}
+	}
+	if err := certdir.SetUnsealers(p.Requests, c.unseal); err != nil || c.operator == "" {
+		return p, err
+	}
+	operator, err := certdir.FirstOperator(p.TrustDomain, c.operator, f.ttl)
 	p.Requests = append(p.Requests, operator)
 	return p, err
 }
@@ -87,15 +98,21 @@ func newCertInitCommand(f *certFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "init {TRUST-DOMAIN | --from OLD}", Short: "Create a CA, and the files of the first nodes and the first operator", Args: cobra.MaximumNArgs(1),
 		Long: `Create a CA that is valid for ten years, and a directory for each node and for the operator.
+Their certificates last as long as the CA.
 
 A node's directory has its certificate, config file and join token. Put it on its machine with
 "hexrd install NODE --ssh HOST". Once all nodes run, run ` + "`hexrd init --from DIR`" + `.
 A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.
 
+--unseal says what decrypts the nodes' keys at each start. It is required unless all nodes have loopback
+addresses, in which case each gets a key file in its directory.
+
+` + unsealkind.Choices + `
+
 --from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.
-A certificate that was issued for over a year and ends with the old CA lasts as long as the new CA.
+Each keeps its lifetime. One that ends with the old CA gets at least the default of "hexrd cert issue".
 ` + replaceCASteps,
-		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann --ttl 3650d
+		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann --unseal tpm:
   hexrd cert init test.example --nodes n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 --operator ann
   hexrd cert init --from old-ca --dir new-ca`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -120,9 +137,10 @@ A certificate that was issued for over a year and ends with the old CA lasts as 
 	}
 	cmd.Flags().StringSliceVar(&first.nodes, "nodes", nil, "the nodes as [ID=]HOST[:PORT], comma-separated; the ID defaults to the host name's first label")
 	cmd.Flags().StringSliceVar(&first.hosts, "host", nil, "further host names for every node's certificate, such as a load balancer's")
+	cmd.Flags().StringSliceVar(&first.unseal, "unseal", nil, "the nodes' unsealers, comma-separated; any one is enough to start a node")
 	cmd.Flags().StringVar(&first.operator, "operator", "", "name of the first operator")
 	cmd.Flags().StringVar(&first.from, "from", "", "directory of the CA to replace")
-	for _, other := range []string{"nodes", "host", "operator"} {
+	for _, other := range []string{"nodes", "host", "unseal", "operator"} {
 		cmd.MarkFlagsMutuallyExclusive("from", other)
 	}
 	return cmd
@@ -140,14 +158,17 @@ func newCertIssueCommand(f *certFlags) *cobra.Command {
   /hexr/CLASS/TENANT/NAME   for provisioner, broker and a tenant's auditor
   /hexr/node/ID             up to 63 characters of a-z, 0-9 and -
 
-A node also gets a config file. It joins with a token from ` + "`hexrd token create ID`" + `.
-If the other nodes' certificates were issued for over a year, it gets the same lifetime.
+The certificates of nodes and of the cluster's services (auditor, backup, scraper, witness and keysync)
+last as long as the CA. The others last a year.
+
+A node also gets a config file, with the other nodes' KMS keys or TPM as its unsealers. It joins with
+a token from ` + "`hexrd token create ID`" + `.
 To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 		Example: `  hexrd cert issue /hexr/operator/ben
   hexrd cert issue acme/bot --ttl 90d
   hexrd cert issue /hexr/node/node4 --host 10.0.0.4`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
-			r, err := ca.NewRequest(args[0], f.ttl)
+			r, err := certdir.NewRequest(ca.TrustDomain, args[0], f.ttl)
 			if err == nil {
 				err = r.SetHosts(hosts)
 			}
@@ -157,6 +178,7 @@ To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 			if r.Name = cmp.Or(name, r.Name); filepath.Base(r.Name) != r.Name {
 				return exit.Usagef("--name cannot contain a slash")
 			}
+			ca.InheritUnsealers(&r)
 			issued, err := ca.Issue(r)
 			if errors.Is(err, fs.ErrExist) {
 				return exit.Usagef("%w: use `hexrd cert renew`, with --new-key if the key was lost, or choose another --name", err)
@@ -164,7 +186,7 @@ To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 			if err != nil {
 				return err
 			}
-			warnOfMissingUnsealers(cmd, ca, issued[0])
+			sayUnsealers(cmd, issued[0])
 			return showCertificates(cmd, issued)
 		}),
 	}
@@ -173,11 +195,13 @@ To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 	return cmd
 }
 
-// warnOfMissingUnsealers only prints the line. Users' scripts append it, and a node refuses a file that has it twice.
-func warnOfMissingUnsealers(cmd *cobra.Command, ca *certdir.CA, c certdir.Certificate) {
-	if peer, missing := ca.MissingUnsealers(c); len(missing) > 0 {
-		cmd.PrintErrf("warning: %s names no unsealer, so this node would use a key file. To unseal it like %s, add this line before you install it:\n%s\n",
-			c.ConfigFile(), peer, missing.Line())
+// sayUnsealers says what will unseal a new node, or asks for that choice.
+func sayUnsealers(cmd *cobra.Command, c certdir.Certificate) {
+	switch names := c.Unsealers(); {
+	case len(names) > 0:
+		cmd.PrintErrf("The node unseals with %s, as set in %s.\n", strings.Join(names, ", "), c.ConfigFile())
+	case c.IsNode():
+		cmd.PrintErrf("Before you install this node, %v\n", unsealkind.NotChosen(`"unseal" in `+c.ConfigFile()))
 	}
 }
 
@@ -207,7 +231,7 @@ and join tokens of the chart's pods. The output never contains the CA's key.
 
 This issues any certificates that --dir lacks, and --ttl applies only to those. Run it again
 after ` + "`hexrd cert renew`" + `, and before you add nodes.`,
-		Example: `  hexrd cert manifest --ttl 3650d | kubectl apply -f -`,
+		Example: `  hexrd cert manifest | kubectl apply -f -`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, _ []string) error {
 			if err := release.Validate(); err != nil {
 				return exit.WrongUsage(err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/issuetime"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // warnOfCAExpiry says nothing until the CA's last year.
@@ -46,6 +48,19 @@ func sayWhenNodesExpire(cmd *cobra.Command, certs []certdir.Certificate) {
 	if !first.IsZero() {
 		cmd.PrintErrf("The nodes' certificates expire at %s, and the cluster then stops.\n", local(first))
 	}
+}
+
+// checkTimeLeft fails a renewal that leaves certificates about to expire, so that a cron job does not report success.
+func checkTimeLeft(ca *certdir.CA, dir string, renewed []certdir.Certificate) error {
+	var names []string
+	for _, c := range ca.ExpiringWithCA(renewed) {
+		names = append(names, filepath.Base(c.Dir))
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("these expire with the CA at %s: %s. To replace the CA, start with `hexrd cert init --from %s --dir %s`",
+		local(ca.Expires()), strings.Join(names, ", "), shell.Word(dir), shell.Word(filepath.Join(dir, "new-ca")))
 }
 
 // sayNotExtended names the certificates to which a renewal could add no time.

@@ -33,7 +33,8 @@ it without a restart. The warning in ` + "`hexrd status`" + ` clears once a call
 its new certificate, so restart other services and agents. For an identity that is no longer in use, delete its
 directory and run ` + "`hexrd block`" + `.
 
-No certificate outlasts its CA. One that already ends with the CA stays as it is.
+Each certificate keeps its lifetime, but none outlasts its CA. One that already ends with the CA stays
+as it is. If that leaves a certificate less than 30 days, this exits with 1: replace the CA.
 
 If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
@@ -78,7 +79,7 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 			if r.NewKey {
 				sayHowToRevoke(cmd, renewed, usedSSH)
 			}
-			return errors.Join(err, sent.Err())
+			return errors.Join(err, sent.Err(), checkTimeLeft(ca, f.dir, renewed))
 		}),
 	}
 	cmd.Flags().BoolVar(&r.NewKey, "new-key", false, "replace the private keys too")

@@ -57,7 +57,7 @@ See docs/convert.md.`,
 }
 
 func runConvert(cmd *cobra.Command, old oldCluster) error {
-	cfg, err := nodeConfig(cmd)
+	cfg, err := newNodeConfig(cmd)
 	if err != nil {
 		return err
 	}

@@ -35,9 +35,6 @@ copies the files, and enables and starts the unit.
   a node      user hexrd        /etc/hexrd        hexrd.service
   a service   user hexrd-NAME   /etc/hexrd-NAME   hexrd@NAME.service
 
-Before a node's first start, set "unseal" in DIR/hexrd.yaml to a KMS key or a TPM. The default key
-file does not protect a stolen disk. "hexrd unseal --help" lists the values.
-
 With --ssh, run this where the CA is. The host makes its own private key, the CA signs it, and
 DIR/key.pem is deleted. DIR/installed.yaml records the host and the command, for "hexrd cert renew".
 Without DIR, this installs all that the current directory records for the host. An agent's DIR goes

@@ -33,7 +33,7 @@ if it is refused.
 If the data directory already holds a node, this is a plain start: no token is read.
 
 It takes the same flags, environment variables and config file as ` + "`hexrd start`" + `.`
-	cmd.Example = `  hexrd join node1:7443,node2:7443 --token-file token
+	cmd.Example = `  hexrd join node1:7443,node2:7443 --token-file token --unseal tpm:
   hexrd join node1:7443 --config /etc/hexrd/hexrd.yaml --token-file - < token`
 	cmd.Flag("join").Hidden = true
 	start := cmd.RunE

@@ -85,11 +85,15 @@ func newRecoveryOpenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "open",
 		Short: "Unseal a stopped node's data directory with recovery key shares",
-		Long: `Unseal a stopped node's data directory with recovery key shares. The unsealers given by
---unseal or in the --config file replace all previous ones. Then start the node as usual.`,
+		Long: `Unseal a stopped node's data directory with recovery key shares. Name its new unsealers
+with --unseal or in the --config file: they replace all previous ones. Then start the node as usual.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			names, _ := cmd.Flags().GetStringSlice("unseal")
+			if len(names) == 0 { // before people type their shares
+				return exit.WrongUsage(keyring.ErrNoUnsealer)
+			}
 			shares, err := readShares(files)
 			if err != nil {
 				return exit.WrongUsage(err)
@@ -101,7 +105,6 @@ func newRecoveryOpenCommand() *cobra.Command {
 			if unixsocket.Listens(cmd.Context(), adminSocket(cmd)) {
 				return errors.New("this node is running: use `hexrd unseal add`")
 			}
-			names, _ := cmd.Flags().GetStringSlice("unseal")
 			if err := (keyring.NodeKeyFile{Dir: dir, Logger: log}).Recover(cmd.Context(), shares, names); err != nil {
 				return err
 			}

@@ -6,11 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/internal/unsealkind"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 )
-
-const defaultUnsealer = "file:/etc/hexrd/wrapper.key"
 
 func newUnsealCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -18,14 +17,13 @@ func newUnsealCommand() *cobra.Command {
 		Short: "Manage the unsealers that decrypt this node's keys at startup",
 		Long: `Manage the unsealers that decrypt this node's keys at startup. Any one of them is enough:
 
-  file:/PATH           a key file outside the data directory; created if missing
-  tpm:                 this machine's TPM 2.0
-  awskms:ARN           an AWS KMS key
-  gcpkms:NAME          a Google Cloud KMS key, by its resource name
-  azurekeyvault:URL    an Azure Key Vault key
+` + unsealkind.Choices + `
 
-Each node has its own unsealers. A new node gets them from ` + "`hexrd start --unseal`" + `. These commands
-change them on a running node, through its admin socket. Run them on the node's machine, as its user.`,
+A key file must be outside the data directory. The node creates it if it is missing.
+
+Each node has its own unsealers, and there is no default. A new node gets them from ` + "`hexrd start --unseal`" + `,
+and remembers them. These commands change them on a running node, through its admin socket. Run them on
+the node's machine, as its user.`,
 	}
 	cmd.AddCommand(
 		unsealChange("add UNSEALER...", "Add unsealers to this node", "/unseal/add"),

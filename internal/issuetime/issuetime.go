@@ -13,6 +13,8 @@ const (
 	Layout = "2006-01-02T15:04:05.000Z07:00"
 	// MaxBackdate is the most that NotBefore may be backdated.
 	MaxBackdate = 5 * time.Minute
+	// WarningPeriod is how long before its expiry a long-lived certificate gets warnings.
+	WarningPeriod = 30 * 24 * time.Hour
 	// Organization marks the certificates of `hexrd cert` and of logins.
 	Organization = "hexrd"
 	// CAName is the common name of the CAs that `hexrd cert init` makes.
@@ -41,7 +43,7 @@ func Of(cert *x509.Certificate) time.Time {
 func Latest(notBefore time.Time) time.Time { return notBefore.Add(MaxBackdate + time.Second) }
 
 // RenewBy returns when a quarter of a certificate's life is left, or 30 days if that is less. SPIRE renews at half of it.
-func RenewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, 30*24*time.Hour)) }
+func RenewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, WarningPeriod)) }
 
 // ReplaceCABy returns when the warnings of a CA's expiry start. They start a year ahead, because a new CA must reach every host.
 func ReplaceCABy(end time.Time) time.Time { return end.Add(-365 * 24 * time.Hour) }

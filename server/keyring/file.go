@@ -95,5 +95,7 @@ func (f File) Open() (*Keys, error) {
 	case err != nil:
 		return nil, fmt.Errorf("open keyring: %w", err)
 	}
-	return &Keys{file: f, ring: ring}, nil
+	keys := &Keys{file: f, ring: ring}
+	keys.setNodeKey(f.Key)
+	return keys, nil
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/internal/uncached"
+	"github.com/hexrdev/hexrd/internal/unsealkind"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -17,6 +20,8 @@ type Keys struct {
 	file File
 	ring *seal.Keyring
 	mu   sync.Mutex // one change at a time
+
+	usesKeyFile atomic.Bool // apart from mu, which a change holds while it waits for the disk
 }
 
 // Ring is the keyring in memory, for everything that does not change it.
@@ -75,4 +80,8 @@ func (k *Keys) setNodeKey(key *seal.NodeKey) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.file.Key = key
+	k.usesKeyFile.Store(slices.ContainsFunc(key.Wrapped(), func(w seal.WrappedKey) bool { return unsealkind.IsKeyFile(w.Wrapper) }))
 }
+
+// UsesKeyFile reports whether a key file opens the node's key. It never blocks.
+func (k *Keys) UsesKeyFile() bool { return k.usesKeyFile.Load() }

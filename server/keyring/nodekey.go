@@ -13,6 +13,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/unsealkind"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server/unseal"
@@ -26,6 +27,12 @@ const (
 	unsealTimeout  = 10 * time.Second
 	maxUnsealPause = 30 * time.Second
 )
+
+// ErrNoUnsealer refuses to make a node key that nothing would open.
+var ErrNoUnsealer = unsealkind.NotChosen(`--unseal, HEXRD_UNSEAL or "unseal" in the config file`)
+
+// usualKeyFile was the default of --unseal up to 0.10.0. So a node whose key file was moved there needs no setting.
+const usualKeyFile = "file:/etc/hexrd/wrapper.key"
 
 // NodeKeyFile is where a node's key lies: in its data directory, wrapped once by each unsealer.
 // Any one of them opens it.
@@ -45,6 +52,9 @@ func (f NodeKeyFile) Exists() bool {
 // Create makes the key of a new node, and has each unsealer of these names wrap it. It waits for
 // those behind a network until ctx ends.
 func (f NodeKeyFile) Create(ctx context.Context, names []string) (*seal.NodeKey, error) {
+	if len(names) == 0 {
+		return nil, ErrNoUnsealer
+	}
 	key, err := seal.NewNodeKey()
 	if err != nil {
 		return nil, err
@@ -157,13 +167,8 @@ func (f NodeKeyFile) try(ctx context.Context, names []string) (key *seal.NodeKey
 	if err != nil {
 		return nil, false, err
 	}
-	for _, k := range file.Keys {
-		if !slices.Contains(names, k.Wrapper) && !unseal.IsRecovery(k.Wrapper) {
-			names = append(slices.Clip(names), k.Wrapper)
-		}
-	}
 	errs := []error{errors.New("cannot unseal this node")}
-	for _, name := range names {
+	for _, name := range candidates(names, file.Keys) {
 		u, err := unseal.ParseFor(name, f.Dir)
 		if err == nil {
 			key, err = unwrap(ctx, u, file)
@@ -175,6 +180,20 @@ func (f NodeKeyFile) try(ctx context.Context, names []string) (key *seal.NodeKey
 	}
 	errs = append(errs, errors.New("restore one of these unsealers, or run `hexrd recovery open` with the recovery key's shares"))
 	return nil, later, errors.Join(errs...)
+}
+
+// candidates returns the unsealers that may open a node's key: the configured ones, and then those that have wrapped it.
+func candidates(configured []string, keys []seal.WrappedKey) []string {
+	names := slices.Clone(configured)
+	for _, k := range keys {
+		if !slices.Contains(names, k.Wrapper) && !unseal.IsRecovery(k.Wrapper) {
+			names = append(names, k.Wrapper)
+		}
+	}
+	if len(configured) == 0 && slices.ContainsFunc(names, unsealkind.IsKeyFile) && !slices.Contains(names, usualKeyFile) {
+		names = append(names, usualKeyFile)
+	}
+	return names
 }
 
 // retry tries until it succeeds, fails for good, or ctx ends.

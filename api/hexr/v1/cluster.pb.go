@@ -764,6 +764,7 @@ type Member struct {
 	Backlog                 bool                   `protobuf:"varint,50,opt,name=backlog,proto3" json:"backlog,omitempty"`                                                                  // likewise
 	// How far its clock is ahead of the voters' median, or behind it if negative. Unset if that is within 5 s.
 	ClockSkew     *durationpb.Duration `protobuf:"bytes,51,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
+	UsesKeyFile   bool                 `protobuf:"varint,52,opt,name=uses_key_file,json=usesKeyFile,proto3" json:"uses_key_file,omitempty"` // one of its unsealers is a key file; a member that runs 0.10.0 or does not answer never says so
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +930,13 @@ func (x *Member) GetClockSkew() *durationpb.Duration {
 		return x.ClockSkew
 	}
 	return nil
+}
+
+func (x *Member) GetUsesKeyFile() bool {
+	if x != nil {
+		return x.UsesKeyFile
+	}
+	return false
 }
 
 type RemoveMemberRequest struct {
@@ -3600,7 +3608,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x13ExpiringCertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x9c\x05\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xc0\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3624,7 +3632,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x11snapshots_failing\x181 \x01(\bR\x10snapshotsFailing\x12\x18\n" +
 	"\abacklog\x182 \x01(\bR\abacklog\x128\n" +
 	"\n" +
-	"clock_skew\x183 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\"X\n" +
+	"clock_skew\x183 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\x12\"\n" +
+	"\ruses_key_file\x184 \x01(\bR\vusesKeyFile\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +

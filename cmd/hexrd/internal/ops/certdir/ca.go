@@ -42,10 +42,9 @@ const (
 )
 
 const (
-	// DefaultTTL is the lifetime of a certificate.
-	DefaultTTL = 365 * 24 * time.Hour
-	caTTL      = 10 * DefaultTTL
-	backdate   = issuetime.MaxBackdate // for machines whose clocks are behind
+	year     = 365 * 24 * time.Hour
+	caTTL    = 10 * year
+	backdate = issuetime.MaxBackdate // for machines whose clocks are behind
 )
 
 // CA issues certificates into its directory.

@@ -1,6 +1,7 @@
 package certdir
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -38,11 +39,13 @@ type Request struct {
 	// Only nodes have these.
 	hosts   []string          // for clients that verify host names
 	address string            // empty: the node needs no config file
+	unseal  Unsealers         // for its config file
 	token   bool              // for `hexrd init --from` to register
 	kept    map[string][]byte // files from the directory that this one replaces
 }
 
 // NewRequest parses an identity as `hexrd dev exec` does. It accepts only IDs that need no identity rule, so it catches typos.
+// A ttl of zero means the identity's default.
 func NewRequest(td spiffeid.TrustDomain, identity string, ttl time.Duration) (r Request, err error) {
 	if r.id, err = dev.ParseID(td, identity); err != nil {
 		return r, err
@@ -51,9 +54,18 @@ func NewRequest(td spiffeid.TrustDomain, identity string, ttl time.Duration) (r 
 		return r, fmt.Errorf("%s is not a valid identity: `hexrd cert issue --help` lists the forms", r.id)
 	}
 	c := r.caller
-	r.TTL, r.Name = ttl, strings.ReplaceAll(strings.TrimSuffix(path.Join(c.Tenant, c.Agent, c.Process, c.Name), "/main"), "/", "-")
+	r.TTL = cmp.Or(ttl, defaultTTL(c))
+	r.Name = strings.ReplaceAll(strings.TrimSuffix(path.Join(c.Tenant, c.Agent, c.Process, c.Name), "/main"), "/", "-")
 	return r, nil
 }
+
+// FirstOperator is NewRequest for the operator that a cluster starts with. By default it lasts as long as the CA, because it is kept
+// offline for emergencies.
+func FirstOperator(td spiffeid.TrustDomain, name string, ttl time.Duration) (Request, error) {
+	return NewRequest(td, "/hexr/operator/"+name, cmp.Or(ttl, caTTL))
+}
+
+func (r Request) isNode() bool { return r.caller.Class == fsm.ClassNode }
 
 // IsName reports whether a cluster accepts name for a tenant, an agent or a process.
 func IsName(name string) bool {

@@ -37,7 +37,7 @@ func (r Release) Validate() error {
 }
 
 // Manifest returns the objects that the chart needs, as YAML, and the certificates in them. It first issues those that the
-// directory lacks, with a ttl as for CA.NewRequest.
+// directory lacks, with a ttl as for NewRequest.
 func (ca *CA) Manifest(release Release, ttl time.Duration) (manifest []byte, certs []Certificate, _ error) {
 	requests, err := ca.requestsFor(release, ttl)
 	if err != nil {
@@ -78,7 +78,7 @@ func (ca *CA) Manifest(release Release, ttl time.Duration) (manifest []byte, cer
 func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Request, err error) {
 	existing := holding(ca.dir, CertFile)
 	for i := range maxNodes {
-		r, err := ca.NewRequest(fmt.Sprintf("/hexr/node/%s-%d", release.Name, i), ttl)
+		r, err := NewRequest(ca.TrustDomain, fmt.Sprintf("/hexr/node/%s-%d", release.Name, i), ttl)
 		if err != nil {
 			return nil, err
 		}
@@ -91,8 +91,13 @@ func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Reques
 		r.token = true
 		requests = append(requests, r)
 	}
-	for _, class := range []string{"operator", "keysync", "auditor", "witness", "backup"} {
-		r, err := ca.NewRequest("/hexr/"+class+"/"+release.Name+"-"+class, ttl)
+	operator, err := FirstOperator(ca.TrustDomain, release.Name+"-operator", ttl)
+	if err != nil {
+		return nil, err
+	}
+	requests = append(requests, operator)
+	for _, class := range []string{"keysync", "auditor", "witness", "backup"} {
+		r, err := NewRequest(ca.TrustDomain, "/hexr/"+class+"/"+release.Name+"-"+class, ttl)
 		if err != nil {
 			return nil, err
 		}

@@ -1,14 +1,15 @@
 package certdir
 
 import (
-	"cmp"
 	"crypto/x509"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/certpem"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -29,22 +30,23 @@ func CAExpiry(dir string) (time.Time, error) {
 	return cert.NotAfter, nil
 }
 
-// NewRequest is the package's NewRequest for this CA. A ttl of zero means DefaultTTL, but a node gets at least the lifetime of
-// the directory's other nodes. Otherwise a late node would expire alone, in a cluster that nobody renews.
-func (ca *CA) NewRequest(identity string, ttl time.Duration) (Request, error) {
-	r, err := NewRequest(ca.TrustDomain, identity, cmp.Or(ttl, DefaultTTL))
-	if err != nil || ttl != 0 || !r.isNode() {
-		return r, err
+// defaultTTL lets the nodes and their services last as long as the CA, so that a cluster keeps serving when nobody looks after it.
+// The other identities come and go, and one that is forgotten expires after a year.
+func defaultTTL(c fsm.Caller) time.Duration {
+	switch c.Class {
+	case fsm.ClassNode, fsm.ClassBackup, fsm.ClassAuditor, fsm.ClassScraper, fsm.ClassWitness, fsm.ClassKeysync:
+		return caTTL
 	}
-	for _, name := range holding(ca.dir, CertFile) {
-		if other, err := read(filepath.Join(ca.dir, name)); err == nil && other.IsNode() {
-			r.TTL = max(r.TTL, lifetime(other.leaf))
-		}
-	}
-	return r, nil
+	return year
 }
 
-func (r Request) isNode() bool { return r.caller.Class == fsm.ClassNode }
+// ExpiringWithCA returns those of certs that the CA's expiry leaves within their warning period. Only a new CA extends them.
+func (ca *CA) ExpiringWithCA(certs []Certificate) []Certificate {
+	if time.Until(ca.Expires()) > issuetime.WarningPeriod {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(certs), func(c Certificate) bool { return c.ExpiresAt.Before(ca.Expires()) })
+}
 
 // cannotExtend reports whether c ends with this CA, and a renewal for ttl would too.
 func (ca *CA) cannotExtend(c Certificate, ttl time.Duration) bool {
@@ -56,30 +58,11 @@ func lifetime(cert *x509.Certificate) time.Duration {
 	return cert.NotAfter.Sub(cert.NotBefore) - backdate
 }
 
-// intendedLifetime undoes the effect of the issuer's expiry. For example, a node that joins in the CA's eighth year with --ttl 3650d
-// gets only two years, and should get ten from the next CA.
-func intendedLifetime(cert, issuer *x509.Certificate) time.Duration {
-	switch life := lifetime(cert); {
-	case !cert.NotAfter.Equal(issuer.NotAfter):
-		return life
-	case life > DefaultTTL:
-		return caTTL
+// successorLifetime returns the lifetime that c gets from the next CA. That is its own, unless the issuer's expiry cut it below the
+// default. For example, a node that joined in the CA's eighth year has only two years, and gets ten.
+func (c Certificate) successorLifetime(issuer *x509.Certificate) time.Duration {
+	if c.leaf.NotAfter.Equal(issuer.NotAfter) {
+		return max(lifetime(c.leaf), defaultTTL(c.caller))
 	}
-	return DefaultTTL
-}
-
-// extendNodesAlike gives all nodes the longest lifetime among them, if that is over a year. The certificate of a node that got a
-// new key in the CA's last year does not show that it was meant to last longer.
-func extendNodesAlike(requests []Request) {
-	var longest time.Duration
-	for _, r := range requests {
-		if r.isNode() {
-			longest = max(longest, r.TTL)
-		}
-	}
-	for i, r := range requests {
-		if r.isNode() && longest > DefaultTTL {
-			requests[i].TTL = longest
-		}
-	}
+	return lifetime(c.leaf)
 }

@@ -93,18 +93,24 @@ func splitAddress(address string) (host, port string, err error) {
 
 // nodeConfig is a config file for `hexrd start`.
 type nodeConfig struct {
-	Bind      string   `yaml:"bind"`
-	Advertise string   `yaml:"advertise"`
-	Join      []string `yaml:"join,flow"`
-	Cert      string   `yaml:"cert"`
-	Key       string   `yaml:"key"`
-	Bundle    string   `yaml:"bundle"`
-	TokenFile string   `yaml:"token_file"`
-	DataDir   string   `yaml:"data_dir,omitempty"`
-	Unseal    string   `yaml:"unseal,omitempty"`
+	Bind      string    `yaml:"bind"`
+	Advertise string    `yaml:"advertise"`
+	Join      []string  `yaml:"join,flow"`
+	Cert      string    `yaml:"cert"`
+	Key       string    `yaml:"key"`
+	Bundle    string    `yaml:"bundle"`
+	TokenFile string    `yaml:"token_file"`
+	DataDir   string    `yaml:"data_dir,omitempty"`
+	Unseal    Unsealers `yaml:"unseal,omitempty,flow"`
 }
 
-// config returns the config file of node r. A node with a loopback address is a trial on this machine, so it runs from its directory.
+// isTrial reports whether r is a node with a loopback address, which only this machine can reach.
+func (r Request) isTrial() bool {
+	host, _, _ := net.SplitHostPort(r.address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// config returns the config file of node r. A trial runs from its directory, and has a key file there unless it has an unsealer.
 func (ca *CA) config(r Request, batch []Request) ([]byte, error) {
 	join, err := Addresses(ca.dir)
 	if err != nil {
@@ -115,13 +121,16 @@ func (ca *CA) config(r Request, batch []Request) ([]byte, error) {
 			join = append(join, other.address)
 		}
 	}
-	host, port, _ := net.SplitHostPort(r.address)
-	c, dir := nodeConfig{Bind: ":" + port, Advertise: r.address, Join: join}, installDir
-	if host == "localhost" || net.ParseIP(host).IsLoopback() {
+	_, port, _ := net.SplitHostPort(r.address)
+	c, dir := nodeConfig{Bind: ":" + port, Advertise: r.address, Join: join, Unseal: r.unseal}, installDir
+	if r.isTrial() {
 		if dir, err = filepath.Abs(filepath.Join(ca.dir, r.Name)); err != nil {
 			return nil, err
 		}
-		c.Bind, c.DataDir, c.Unseal = r.address, filepath.Join(dir, "data"), "file:"+filepath.Join(dir, "wrapper.key")
+		c.Bind, c.DataDir = r.address, filepath.Join(dir, "data")
+		if len(c.Unseal) == 0 {
+			c.Unseal = Unsealers{"file:" + filepath.Join(dir, "wrapper.key")}
+		}
 	}
 	c.Cert, c.Key = filepath.Join(dir, CertFile), filepath.Join(dir, KeyFile)
 	c.Bundle, c.TokenFile = filepath.Join(dir, BundleFile), filepath.Join(dir, tokenFile)

@@ -26,7 +26,7 @@ type Plan struct {
 }
 
 // Replacement plans a CA in dir that reissues every certificate in old. It reads no private key, since the old CA's may be lost.
-// With a ttl of zero, each certificate gets the lifetime that it was meant to have.
+// With a ttl of zero, each certificate keeps its lifetime: see successorLifetime.
 func Replacement(old, dir string, ttl time.Duration) (p Plan, err error) {
 	text, err := textfile.Read(filepath.Join(old, BundleFile))
 	if err != nil {
@@ -54,13 +54,12 @@ func Replacement(old, dir string, ttl time.Duration) (p Plan, err error) {
 			return p, fmt.Errorf("the certificate in %s comes from another CA, so nothing was reissued", c.Dir)
 		}
 		inUse.AddX509Authority(authorities[at])
-		r, err := c.request(p.TrustDomain, dir, cmp.Or(ttl, intendedLifetime(c.leaf, authorities[at])))
+		r, err := c.request(p.TrustDomain, dir, cmp.Or(ttl, c.successorLifetime(authorities[at])))
 		if err != nil {
 			return p, err
 		}
 		p.Requests = append(p.Requests, r)
 	}
-	extendNodesAlike(p.Requests)
 	p.oldCAs, err = inUse.Marshal()
 	return p, err
 }

@@ -1,6 +1,7 @@
 package certdir
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/hexrdev/hexrd/internal/textfile"
+	"github.com/hexrdev/hexrd/internal/unsealkind"
 )
 
 // Unsealers is a node's setting `unseal`: a YAML sequence, or one comma-separated value.
@@ -21,33 +23,35 @@ func (u *Unsealers) UnmarshalYAML(node *yaml.Node) error {
 	return node.Decode((*[]string)(u))
 }
 
-// Line returns the setting as a line of a config file.
-func (u Unsealers) Line() string {
-	quoted := make([]string, len(u))
-	for i, name := range u {
-		quoted[i] = "'" + strings.ReplaceAll(name, "'", "''") + "'"
+// SetUnsealers gives the first nodes their unsealers. Only trials can do without.
+func SetUnsealers(nodes []Request, names Unsealers) error {
+	if len(nodes) == 0 && len(names) > 0 {
+		return errors.New("--unseal needs --nodes: on Kubernetes, set the chart's value `unseal` instead")
 	}
-	return "unseal: [" + strings.Join(quoted, ", ") + "]"
+	for i, node := range nodes {
+		if len(names) == 0 && !node.isTrial() {
+			return unsealkind.NotChosen("--unseal")
+		}
+		nodes[i].unseal = names
+	}
+	return nil
 }
 
-// IsKeyFile reports whether an unsealer keeps its key on the node's disk.
-func IsKeyFile(unsealer string) bool { return strings.HasPrefix(unsealer, "file:") }
+// InheritUnsealers gives a further node the KMS keys and the TPM of the first node in the directory that has any. It never passes on
+// a key file, which somebody must choose for each node.
+func (ca *CA) InheritUnsealers(r *Request) {
+	for _, peer := range holding(ca.dir, configFile) {
+		if r.unseal = slices.DeleteFunc(unsealersIn(filepath.Join(ca.dir, peer, configFile)), unsealkind.IsKeyFile); len(r.unseal) > 0 {
+			return
+		}
+	}
+}
 
 // ConfigFile returns the path of a node's config file.
 func (c Certificate) ConfigFile() string { return filepath.Join(c.Dir, configFile) }
 
-// MissingUnsealers returns the first node that has KMS keys or a TPM, and those unsealers, if c is a node that names none.
-func (ca *CA) MissingUnsealers(c Certificate) (peer string, missing Unsealers) {
-	if !c.IsNode() || len(unsealersIn(c.ConfigFile())) > 0 {
-		return "", nil
-	}
-	for _, peer := range holding(ca.dir, configFile) {
-		if missing := slices.DeleteFunc(unsealersIn(filepath.Join(ca.dir, peer, configFile)), IsKeyFile); len(missing) > 0 {
-			return peer, missing
-		}
-	}
-	return "", nil
-}
+// Unsealers returns those in a node's config file.
+func (c Certificate) Unsealers() Unsealers { return unsealersIn(c.ConfigFile()) }
 
 // unsealersIn leaves out what it can't read: the node reports such errors.
 func unsealersIn(file string) Unsealers {

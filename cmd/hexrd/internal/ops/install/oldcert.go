@@ -22,8 +22,8 @@ func (p *plan) checkServiceCertificate(name string) {
 
 func (p *plan) checkNodeCertificate() {
 	file := path.Join(nodeDir, configFile)
-	if cert := parseNodeConfig([]byte(p.textOf(file))).Cert; cert != "" {
-		p.warnOfCertificate(nodeDir, cert, "in "+file+", set cert and key to the files in "+nodeDir+", and restart the node")
+	if config, _ := parseNodeConfig([]byte(p.textOf(file))); config.Cert != "" {
+		p.warnOfCertificate(nodeDir, config.Cert, "in "+file+", set cert and key to the files in "+nodeDir+", and restart the node")
 	}
 }
 

@@ -99,17 +99,21 @@ func (p *plan) node() error {
 	unwanted := func(name string) bool { return !slices.Contains(nodeFiles, name) }
 	maps.DeleteFunc(p.src.files, func(name string, _ []byte) bool { return unwanted(name) })
 	maps.DeleteFunc(p.src.unread, func(name string, _ error) bool { return unwanted(name) })
-	switch config := parseNodeConfig(p.src.files[configFile]); {
+	switch config, err := parseNodeConfig(p.src.files[configFile]); {
 	case p.exists(path.Join(nodeDir, configFile)):
 		delete(p.src.files, configFile)
+	case err != nil:
+		return fmt.Errorf("%s: %w", path.Join(p.Dir, configFile), err)
 	case p.src.unread[configFile] == nil && path.Dir(config.Cert) != nodeDir:
 		return fmt.Errorf("%s has no %s that uses the files in %s: a node with a loopback address runs in place, and a pod from the chart", p.Dir, configFile, nodeDir)
 	}
 	if err := p.base("hexrd", "hexrd.service"); err != nil {
 		return err
 	}
+	if err := p.checkUnsealer(); err != nil {
+		return err
+	}
 	p.launch("start", "hexrd.service") // a running node reloads its files, so a renewal never costs a quorum
-	p.warnOfKeyFile()
 	p.checkNodeCertificate()
 	return nil
 }
@@ -172,13 +176,13 @@ func (p *plan) exists(name string) bool {
 }
 
 type nodeConfig struct {
-	Cert   string
-	Join   []string
-	Unseal certdir.Unsealers
+	Cert    string
+	Join    []string
+	Unseal  certdir.Unsealers
+	DataDir string `yaml:"data_dir"`
 }
 
-// parseNodeConfig leaves out what it can't read: the node reports such errors.
-func parseNodeConfig(data []byte) (c nodeConfig) {
-	_ = yaml.Unmarshal(data, &c)
-	return c
+func parseNodeConfig(data []byte) (c nodeConfig, _ error) {
+	err := yaml.Unmarshal(data, &c)
+	return c, err
 }

@@ -29,6 +29,7 @@ func machine(t *testing.T) (ca, root string) {
 	td := spiffeid.RequireTrustDomainFromString("prod.example")
 	requests, err := certdir.FirstNodes(td, []string{"node1", "node2"}, nil, time.Hour)
 	must(t, err)
+	must(t, certdir.SetUnsealers(requests, certdir.Unsealers{"tpm:"}))
 	for id, ttl := range map[string]time.Duration{"/hexr/keysync/sync": time.Hour, "/hexr/keysync/keyless": time.Hour, "/hexr/keysync/old": -time.Minute, "acme/bot": time.Hour} {
 		r, err := certdir.NewRequest(td, id, ttl)
 		must(t, err)

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // identityDropIn replaces the unit's Workload API with files. The service of an installation by hand keeps its NAME.env.
@@ -125,8 +124,8 @@ func (p *plan) servicesWithIdentity() (names []string) {
 func (p *plan) addresses() ([]string, error) {
 	addrs := p.Addrs
 	if len(addrs) == 0 {
-		config, _ := textfile.ReadRegular(p.at(path.Join(nodeDir, configFile)))
-		addrs = parseNodeConfig(config).Join
+		config, _ := parseNodeConfig([]byte(p.textOf(path.Join(nodeDir, configFile)))) // the node reports a broken file
+		addrs = config.Join
 	}
 	if len(addrs) == 0 {
 		return nil, errors.New("set --addr to the nodes, as in --addr node1:7443,node2:7443,node3:7443")
