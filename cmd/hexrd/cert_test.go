@@ -50,7 +50,7 @@ func certFiles(t *testing.T, dir string) map[string]string {
 func TestCertRefusalsWriteNothing(t *testing.T) {
 	t.Parallel()
 	empty, used, other := t.TempDir(), t.TempDir(), t.TempDir()
-	runCert(t, used, "init a.example --nodes n1 --operator ann", 0)
+	runCert(t, used, "init a.example --nodes n1 --operator ann --unseal tpm:", 0)
 	runCert(t, other, "init a.example --operator eve", 0)
 	if err := os.Rename(filepath.Join(other, "eve"), filepath.Join(used, "eve")); err != nil {
 		t.Fatal(err)
@@ -66,7 +66,12 @@ func TestCertRefusalsWriteNothing(t *testing.T) {
 		{empty, "init a.example --nodes a=host,b=host", "same ID or address", 2},
 		{empty, "init a.example --nodes n1=0.0.0.0", "others can dial", 2},
 		{empty, "init a.example --nodes https://n1", "others can dial", 2},
-		{empty, "init a.example --nodes ann --operator ann", "distinct names", 2},
+		{empty, "init a.example --nodes ann --operator ann --unseal tpm:", "distinct names", 2},
+		{empty, "init a.example --nodes n1", "Set --unseal to one of", 2},
+		{empty, "init a.example --nodes n1=127.0.0.1,n2", "Set --unseal to one of", 2},
+		{empty, "init a.example --nodes n1 --unseal file:key", "absolute path", 2},
+		{empty, "init a.example --unseal tpm:", "needs --nodes", 2},
+		{empty, "init --unseal tpm: --from " + used, "unseal", 2},
 		{empty, "issue acme/bot", "--dir", 2},
 		{used, "init a.example", "already exists", 2},
 		{used, "issue /hexr/operator/ann", "cert renew", 2},
@@ -91,7 +96,7 @@ func TestCertRefusalsWriteNothing(t *testing.T) {
 func TestCertFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	runCert(t, dir, "init a.example --nodes Node1.example.com,n2=[fd00::2]:8443 --host lb.example.com --ttl 90d", 0)
+	runCert(t, dir, "init a.example --nodes Node1.example.com,n2=[fd00::2]:8443 --host lb.example.com --ttl 90d --unseal tpm:", 0)
 	before := certFiles(t, dir)
 	for _, want := range []string{":8443\n", "Node1.example.com:7443", "token_file: /etc/hexrd/join-token"} {
 		if config := before["n2/hexrd.yaml"]; !strings.Contains(config, want) {

@@ -33,9 +33,8 @@ func startOnCall(t *testing.T, nodes ...string) *onCall {
 	}
 	o.laptop = newLaptop(t, c, "TMPDIR="+t.TempDir(),
 		"AWS_ENDPOINT_URL="+kms.URL, "AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=node", "AWS_SECRET_ACCESS_KEY=unchecked")
-	o.run("rm ca.pem; hexrd cert init prod.example --operator admin --nodes " + strings.Join(members, ","))
+	o.run("rm ca.pem; hexrd cert init prod.example --operator admin --unseal " + manualKMSKey + " --nodes " + strings.Join(members, ","))
 	for _, node := range nodes {
-		o.run(`sed -i.old "s|^unseal:.*|unseal: ['` + manualKMSKey + `']|" ` + node + "/hexrd.yaml")
 		o.run("ssh root@" + node + " systemctl start hexrd")
 	}
 	o.until("hexrd init --from .")

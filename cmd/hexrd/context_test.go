@@ -91,5 +91,5 @@ func TestContexts(t *testing.T) {
 
 	l.want("echo {} >.local/state/hexrd-contexts/prod/context.json; hexrd status", exit.Failed, "damaged")
 	l.want("hexrd context remove prod; ls op/key.pem; hexrd status", exit.Usage, "key.pem.*no such context")
-	l.want("hexrd cert init td --dir certs --nodes a,b,c --operator ann; hexrd context add prod --from certs; hexrd context list", 0, "a:7443,b:7443,c:7443 +- +operator")
+	l.want("hexrd cert init td --dir certs --nodes a,b,c --operator ann --unseal tpm:; hexrd context add prod --from certs; hexrd context list", 0, "a:7443,b:7443,c:7443 +- +operator")
 }

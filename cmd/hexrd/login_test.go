@@ -136,7 +136,7 @@ func TestSignInAndEmergencyCertificateWorkWithoutEachOther(t *testing.T) {
 	p.Close()
 	operator.want(`mv offline op; sed -i.old 's/"expires_at": "2/"expires_at": "1/' .local/state/hexrd-contexts/prod/context.json; hexrd members`,
 		0, "the sign-in failed.*n1")
-	operator.want("hexrd cert init td --dir new --nodes a --operator o; hexrd context add prod --from new; cmp new/ca.pem .local/state/hexrd-contexts/prod/ca.pem",
+	operator.want("hexrd cert init td --dir new --nodes a --operator o --unseal tpm:; hexrd context add prod --from new; cmp new/ca.pem .local/state/hexrd-contexts/prod/ca.pem",
 		0, "has operator:")
 }
 

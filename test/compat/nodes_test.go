@@ -101,9 +101,14 @@ func (n *node) flags() []string {
 // launch starts a binary, and does not wait for it.
 func (n *node) launch(program string) {
 	n.t.Helper()
+	flags := n.flags()
+	if _, err := os.Stat(filepath.Join(n.dir, "data", "node-key")); err == nil && program == current(n.t) {
+		i := slices.Index(flags, "--unseal")
+		flags = slices.Delete(flags, i, i+2) // a node of any release knows its unsealers
+	}
 	n.process = startProcess(n.t, n.env, program, slices.Concat([]string{
 		"start", "--snapshot-interval", "100ms", "--snapshot-entries", fmt.Sprint(snapshotEntries), "--trailing-entries", fmt.Sprint(trailingEntries),
-	}, n.flags(), n.join)...)
+	}, flags, n.join)...)
 }
 
 func (n *node) start(program string) {

@@ -28,8 +28,8 @@ def admin(sh: Shell) -> Reader:
     """Starts three nodes, a broker and an agent's two roles. Only node3 has a key file."""
     sh("mkdir ca offline")
     admin = Reader(sh, sh.directory / "ca")
-    admin("hexrd cert init prod.example --nodes node1,node2,node3 --operator admin")
-    admin(f"""echo "unseal: ['{KMS}']" | tee -a node1/hexrd.yaml node2/hexrd.yaml""")
+    admin(f"hexrd cert init prod.example --nodes node1,node2,node3 --operator admin --unseal {KMS}")
+    admin("sed -i 's|^unseal:.*|unseal: file:/etc/hexrd/wrapper.key|' node3/hexrd.yaml")
     admin("for n in node1 node2 node3; do hexrd install $n --ssh root@$n; done")
     admin("hexrd init --from .; hexrd context add prod --from .")
     sh.env["HEXR_CONTEXT"] = "prod"
@@ -102,8 +102,10 @@ def expire(files: list[Path], ca_key: Path) -> None:
         file.write_bytes(new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
 
 
-def test_a_key_file_gives_way_to_the_kms(admin: Reader) -> None:
+def test_a_key_file_gives_way_to_the_kms(sh: Shell, admin: Reader) -> None:
+    sh.wait_for("hexrd status | grep '^key file  on node3:'")
     admin.follow("operations.md", "Change a node's unsealer")
+    assert "key file" not in admin("hexrd status")
     admin("ssh root@node3 systemctl restart hexrd")
 
 

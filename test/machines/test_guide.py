@@ -37,8 +37,9 @@ def assert_all_are_installed(sh):
 def test_cluster_and_services(sh):
     sh("mkdir offline")
     follow(sh, "Create the certificates")
-    assert "has a key file" in sh("hexrd install node1 --ssh root@node1 --dry-run")
-    follow(sh, "Choose an unsealer")
+    sh("sed -i.chosen /^unseal/d node1/hexrd.yaml")
+    assert '"unseal" in node1/hexrd.yaml' in sh("hexrd install node1 --ssh root@node1", code=2)
+    sh("test ! -e machines/node1/etc/hexrd && mv node1/hexrd.yaml.chosen node1/hexrd.yaml")
     assert "warning" not in follow(sh, "Start the cluster")
     sh.env["HEXR_CONTEXT"] = "prod"
     (sh.directory / "recovery").write_text(follow(sh, "Create a recovery key"))
@@ -168,7 +169,7 @@ def test_an_agent_outlasts_an_outage(sh: Shell) -> None:
 
 
 def test_a_fourth_node_and_no_keys_left(sh):
-    assert sh("grep ^unseal node1/hexrd.yaml") in follow(sh, "Add a node")  # the warning
+    assert "unseals with awskms:" in follow(sh, "Add a node")
     sh.wait_for("hexrd status | grep 'more of 4'")
     assert "WARNING" not in sh("hexrd status")
     assert sh("ls */key.pem; find machines/*/root -type f") == "admin/key.pem\n"
@@ -185,7 +186,7 @@ def test_renewal(sh):
     assert {line.split()[1] for line in renewed} == {f"{name}/cert.pem" for name in ("broker", "researcher", "writer")}
     assert_all_are_installed(sh)
 
-    sh(f"hexrd cert renew --ttl 365d {CA_KEY}")  # as in a cluster that was installed with the defaults
+    sh(f"hexrd cert renew --ttl 365d {CA_KEY}")  # as in a cluster that was installed with the defaults of 0.10.0
     sh.wait_for("ssh root@node1 journalctl -u hexrd | grep 'identity files reloaded'")
     admin = Reader(sh, sh.directory)
     admin.follow("plan.md", "Certificate lifetimes")
@@ -222,7 +223,7 @@ def test_another_key_needs_replace_and_can_be_undone(sh):
     files = "ssh root@node2 'sha256sum /etc/hexrd/*'"
     before = sh(files)
     sh("ssh root@node2 rm -r /etc/hexrd.replaced")
-    sh("mkdir other && cd other && hexrd cert init prod.example --nodes node2 --operator x && scp -r node2 root@node2:")
+    sh("hexrd cert init prod.example --nodes node2 --unseal tpm: --dir other && scp -r other/node2 root@node2:")
     assert "another CA" in sh("ssh root@node2 hexrd install node2", code=2)
     assert sh(files) == before
     sh("ssh root@node2 hexrd install node2 --replace")
@@ -262,6 +263,7 @@ def test_no_node_has_a_key_file(sh: Shell) -> None:
     for n in range(1, 5):
         assert set(re.findall(r"(?m)^\w+", sh(f"ssh root@node{n} hexrd unseal list"))) == {"awskms", "recovery"}
     assert sh("find machines/*/etc -name wrapper.key") == ""
+    assert "key file" not in sh("hexrd status")
 
 
 def test_a_renewal_says_how_to_restore_a_deleted_directory(sh):

@@ -15,7 +15,8 @@ func TestAnUntouchedClusterServesInYearFive(t *testing.T) {
 	t.Parallel()
 	s, admin := newSite(t, "node1", "node2", "node3", "node4"), hexrdAs("admin")
 	guide := func(text string) string { return fromManual(t, "machines.md", text) }
-	s.run(strings.Replace(guide("cert init"), "node1,node2,node3", "node1=$node1,node2=$node2,node3=$node3", 1))
+	withoutKMS, _, _ := strings.Cut(guide("cert init"), " --unseal")
+	s.run(strings.Replace(withoutKMS, "node1,node2,node3", "node1=$node1,node2=$node2,node3=$node3", 1))
 	for _, node := range []string{"node1", "node2", "node3"} {
 		s.startNode(node)
 	}
@@ -49,14 +50,14 @@ func TestAnUntouchedClusterServesInYearFive(t *testing.T) {
 	s.await("hexrd audit query --archive audit/ --since 1d --operation get "+logKey, "acme/bot")
 }
 
-// TestTheFirstYearsEnd has the default lifetimes.
+// TestTheFirstYearsEnd has certificates of one year, as 0.10.0 issued them by default.
 func TestTheFirstYearsEnd(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
 	s, admin := newSite(t, "node1"), hexrdAs("admin")
-	s.run(`hexrd cert init prod.example --nodes node1=$node1 --operator admin; mkdir backups audit
+	s.run(`hexrd cert init prod.example --nodes node1=$node1 --operator admin --ttl 365d; mkdir backups audit
 		for id in backup/backup auditor/archive auditor/ship keysync/keysync broker/acme/broker provisioner/acme/deploy; do
-			hexrd cert issue /hexr/$id --name ${id##*/}
+			hexrd cert issue /hexr/$id --name ${id##*/} --ttl 365d
 		done
 		for role in main writer; do hexrd cert issue acme/bot/$role --name $role; done`)
 	s.startNode("node1")
@@ -92,7 +93,7 @@ func TestTheCAsLastYear(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
 	s, admin := newSite(t, "node1"), hexrdAs("admin")
-	s.run("hexrd cert init prod.example --nodes node1=$node1 --operator admin --ttl 3650d")
+	s.run("hexrd cert init prod.example --nodes node1=$node1 --operator admin")
 	s.startNode("node1")
 	s.run("hexrd init --from .")
 	const warning = "WARNING   the CA that signed the certificate of node1 expires"
@@ -106,7 +107,7 @@ func TestTheCAsLastYear(t *testing.T) {
 	s.run(nodeMetrics + ` | awk '$1 == "hexrd_ca_expiry_seconds" { ca = $2 } $1 == "hexrd_svid_expiry_seconds" { own = $2 } END { exit !(ca > 0 && ca == own) }'`)
 
 	s.moveToDay(t, 3630)
-	s.await("hexrd cert renew", "not extended, because they already last until the CA expires")
+	s.await("! hexrd cert renew", "expire with the CA at .*: admin, node1. To replace the CA")
 	s.await(admin+"status", "the certificate of node1 expires.*"+warning)
 
 	// The old CA stays in the bundle for a while, and no longer counts.
