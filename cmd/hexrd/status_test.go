@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,6 +15,19 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
+
+func TestStatusNamesTheNodesWithAKeyFile(t *testing.T) {
+	testpace.Costly(t)
+	o := startOnCall(t, "node1", "node2")
+	o.until("hexrd status | grep '^node2 .* voter'")
+	const none = "hexrd status >status && ! grep 'key file' status"
+	o.run(none)
+	file := "file:" + filepath.Join(t.TempDir(), "key")
+	o.until("hexrd unseal add " + file + " --config node2/hexrd.yaml")
+	o.run("hexrd status | grep '^key file  on node2: '")
+	o.run("hexrd unseal remove " + file + " --config node2/hexrd.yaml")
+	o.run(none)
+}
 
 // TestStatusAsNodesFail: a script learns from the exit code whether secrets can be read, and a node that is down never
 // looks like one without lag. Removing a lost node, as one would with etcd, is refused for the true reason.

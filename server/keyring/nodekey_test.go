@@ -2,6 +2,7 @@ package keyring_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,14 @@ import (
 func nodeKeyFile(t *testing.T) keyring.NodeKeyFile {
 	t.Helper()
 	return keyring.NodeKeyFile{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+}
+
+func TestNoKeyWithoutAnUnsealer(t *testing.T) {
+	t.Parallel()
+	f := nodeKeyFile(t)
+	if _, err := f.Create(t.Context(), nil); !errors.Is(err, keyring.ErrNoUnsealer) || f.Exists() {
+		t.Errorf("a key that nothing opens: %v", err)
+	}
 }
 
 // sameKey wants one key to open what the other one sealed.

@@ -89,7 +89,7 @@ func TestRenewalThatMissesTheUnit(t *testing.T) {
 		{"sync", dropIn, command("--cert", "/old dir/cert.pem"), warning},
 		{"sync", dropIn, command("--cert=cert.pem"), "systemctl is-active"},
 		{"sync", "/etc/hexrd-keysync/env", "HEXR_CERT_FILE='/old dir/cert.pem'", warning},
-		{"node1", "/etc/hexrd/hexrd.yaml", "cert: /old dir/cert.pem", warning},
+		{"node1", "/etc/hexrd/hexrd.yaml", "cert: /old dir/cert.pem\nunseal: [file:/k]", warning},
 	} {
 		ca, root := machine(t)
 		must(t, os.CopyFS(root+"/etc/hexrd-keysync", os.DirFS(ca+"/sync")))
