@@ -19,6 +19,7 @@ type machine struct {
 	t         *testing.T
 	addr, dir string
 	flags     []string // all but those for its key
+	env       []string // names its unsealer
 	cmd       *exec.Cmd
 	stderr    *testcluster.Buffer
 	exited    chan struct{}
@@ -27,6 +28,7 @@ type machine struct {
 func newMachine(t *testing.T, ca *testcluster.Authority, id string) *machine {
 	m := &machine{t: t, addr: testcluster.FreeAddress(t), dir: t.TempDir()}
 	m.flags = append(identityFlags(ca, m.dir, "/hexr/node/"+id), "--bind", m.addr, "--data-dir", filepath.Join(m.dir, "data"))
+	m.env = []string{"HEXRD_UNSEAL=file:" + filepath.Join(m.dir, "wrapper.key")}
 	return m
 }
 
@@ -34,7 +36,7 @@ func newMachine(t *testing.T, ca *testcluster.Authority, id string) *machine {
 func (m *machine) launch(stdin io.Reader, args ...string) {
 	m.t.Helper()
 	cmd, stderr, exited := exec.CommandContext(m.t.Context(), binary(m.t), append(args, m.flags...)...), &testcluster.Buffer{}, make(chan struct{})
-	cmd.Env = append(os.Environ(), "HEXRD_UNSEAL=file:"+filepath.Join(m.dir, "wrapper.key"))
+	cmd.Env = append(os.Environ(), m.env...)
 	cmd.Stdin, cmd.Stderr = stdin, stderr
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)

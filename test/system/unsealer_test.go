@@ -43,12 +43,13 @@ func TestANodeRemembersItsUnsealers(t *testing.T) {
 	n.logs("hexrd join")
 	n.signal(syscall.SIGTERM)
 
-	n.launch(nil, "start", "--unseal=")
+	n.env = []string{"HEXRD_WRAPPER_KEY=" + filepath.Join(n.dir, "ignored.key")}
+	n.launch(nil, "start")
 	n.call(operator, "", "init")
 	n.logs("node runs")
 	n.signal(syscall.SIGTERM)
 
-	n.launch(nil, "start", "--unseal=")
+	n.launch(nil, "start")
 	if status := n.call(operator, "", "status"); !strings.Contains(status, "\nkey file  on n1: ") {
 		t.Errorf("the status does not name the key file's node:\n%s", status)
 	}
