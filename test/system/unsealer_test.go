@@ -1,6 +1,7 @@
 package system
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -15,13 +17,15 @@ import (
 // TestNoCommandChoosesAnUnsealer includes 0.10.0's variable for a key file, which hexrd ignores.
 func TestNoCommandChoosesAnUnsealer(t *testing.T) {
 	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // a command that does not refuse keeps running
+	defer cancel()
 	dir := t.TempDir()
 	identity := identityFlags(testcluster.NewAuthority(t), t.TempDir(), "/hexr/node/n1")
 	for _, command := range []string{
 		"start", "join 127.0.0.1:1 --token-file -", "restore backup --shares -", "recovery open --shares -",
 		"convert old --old-keys old.key --audit-file rows",
 	} {
-		cmd := exec.CommandContext(t.Context(), binary(t), slices.Concat(strings.Fields(command), identity, []string{"--data-dir", "data"})...)
+		cmd := exec.CommandContext(ctx, binary(t), slices.Concat(strings.Fields(command), identity, []string{"--data-dir", "data"})...)
 		cmd.Dir, cmd.Stdin = dir, openInput(t, "") // the refusal comes before anybody types a share
 		cmd.Env = append(os.Environ(), "HEXRD_WRAPPER_KEY="+filepath.Join(dir, "wrapper.key"))
 		out, _ := cmd.CombinedOutput()
