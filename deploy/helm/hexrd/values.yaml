@@ -25,8 +25,8 @@ nodes: 3
 # once the cluster runs: there every sync counts as an install.
 init: true
 
-# What opens a node's keys when it starts: awskms:ARN, gcpkms:NAME or azurekeyvault:URL. Empty: a key file on a volume of its own.
-# Whoever has both of a node's volumes can then read every secret.
+# Required. What opens a node's keys when it starts: awskms:ARN, gcpkms:NAME or azurekeyvault:URL.
+# Or file:/etc/hexrd/wrapper.key for a key file on a volume of its own. Whoever has both of a node's volumes can then read every secret.
 unseal: ""
 
 # Annotations of the service accounts, by which your cloud gives them rights. Give each a role of its own:
@@ -56,12 +56,13 @@ forceUpgrade: false
 # Every read adds an audit row: at 100 reads a second, 10Gi is too small after about ten days. See "Disk size" in docs/plan.md.
 storage: {size: 10Gi, keySize: 1Gi, class: ""}
 
-# Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://CONTAINER/?storage_account=ACCOUNT, or file:/backups/ for a volume
-# of storage.size that is deleted with the namespace. Each backup is a full copy of the store.
+# `to` is required. Where backups go: s3://BUCKET/FOLDER/, gs://... or azblob://CONTAINER/?storage_account=ACCOUNT.
+# Or file:/backups/ for a volume of storage.size that is deleted with the namespace, or none. Each backup is a full copy of the store.
 # With separate, they run in a pod whose identity can do nothing else, and otherwise in the operator's.
-backup: {to: "file:/backups/", every: 1h, keep: 48, separate: false}
+backup: {to: "", every: 1h, keep: 48, separate: false}
 
-# The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes delete old rows once you also set audit_keep. Empty: it stays on the nodes.
+# Required. Where the audit log is copied: a bucket as above, or file:/archive/ for such a volume. The nodes of a cluster that is
+# installed with an archive delete archived rows after 90 days (the setting audit_keep). With none, the log grows until it fills their volumes.
 archive: ""
 
 # The age public keys that the rows in the archive are sealed for. Empty: they are in clear text.

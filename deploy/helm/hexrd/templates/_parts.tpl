@@ -25,7 +25,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{- define "hexrd.backupArgs" -}}
-[backup, run, --to, {{ .Values.backup.to | quote }}, --every, {{ .Values.backup.every }}, --keep, "{{ .Values.backup.keep }}"]
+[backup, run, --to, {{ include "hexrd.backupTo" . | quote }}, --every, {{ .Values.backup.every }}, --keep, "{{ .Values.backup.keep }}"]
 {{- end }}
 
 {{- /* The claim of a volume: of the release and a size. */ -}}

@@ -44,7 +44,7 @@
 {{- with and (not $spire) (lookup "v1" "Secret" $namespace (print $name "-certificates")) }}
 {{- $lacksBackup := and $.Values.backup.separate (not (hasKey .data (print $name "-backup.pem"))) }}
 {{- if or $lacksBackup (not (hasKey .data (printf "%s-%d.pem" $name (sub $.Values.nodes 1)))) }}
-{{- fail (printf "some pods have no certificate: run `hexrd cert manifest --dir ~/hexrd-ca --namespace %s --release %s --nodes %v --ttl 3650d | kubectl apply -f -`, with your CA's directory" $namespace $name $.Values.nodes) }}
+{{- fail (printf "some pods have no certificate: run `hexrd cert manifest --dir ~/hexrd-ca --namespace %s --release %s --nodes %v | kubectl apply -f -`, with your CA's directory" $namespace $name $.Values.nodes) }}
 {{- end }}
 {{- end }}
 

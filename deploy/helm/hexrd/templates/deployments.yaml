@@ -1,16 +1,17 @@
 {{- /* The services that run beside the nodes, each with an identity of its own. */ -}}
 {{- $jobs := list }}
-{{- if .Values.backup.separate }}
-{{- $args := include "hexrd.backupArgs" . | fromYamlArray }}
-{{- $annotations := .Values.serviceAccountAnnotations.backup | default dict }}
-{{- $jobs = append $jobs (dict "class" "backup" "args" $args "annotations" $annotations "volume" (hasPrefix "file:" .Values.backup.to)) }}
+{{- with and .Values.backup.separate (include "hexrd.backupTo" .) }}
+{{- $args := include "hexrd.backupArgs" $ | fromYamlArray }}
+{{- $annotations := $.Values.serviceAccountAnnotations.backup | default dict }}
+{{- $jobs = append $jobs (dict "class" "backup" "args" $args "annotations" $annotations "volume" "backups" "mountPath" (include "hexrd.mountPath" .)) }}
 {{- end }}
-{{- with .Values.archive }}
+{{- with include "hexrd.archiveTo" . }}
 {{- $args := list "audit" "archive" "--to" . "--every" "10m" }}
 {{- range $.Values.archiveReaders }}
 {{- $args = concat $args (list "--reader" .) }}
 {{- end }}
-{{- $jobs = append $jobs (dict "class" "auditor" "args" $args "annotations" $.Values.serviceAccountAnnotations.auditor) }}
+{{- $annotations := $.Values.serviceAccountAnnotations.auditor }}
+{{- $jobs = append $jobs (dict "class" "auditor" "args" $args "annotations" $annotations "volume" "archive" "mountPath" (include "hexrd.mountPath" .)) }}
 {{- end }}
 {{- if .Values.witness }}
 {{- $jobs = append $jobs (dict "class" "witness" "args" (list "audit" "witness" "--every" "10m") "annotations" dict) }}
@@ -58,14 +59,14 @@ spec:
         volumeMounts:
         - {{ include "hexrd.identityMount" $ }}
         - {name: tmp, mountPath: /tmp}
-        {{- if .volume }}
-        - {name: backups, mountPath: {{ trimPrefix "file:" $.Values.backup.to }}}
+        {{- if .mountPath }}
+        - {name: {{ .volume }}, mountPath: {{ .mountPath }}}
         {{- end }}
       volumes:
       {{- include "hexrd.identityVolume" (list $ .class) | nindent 6 }}
       - {name: tmp, emptyDir: {}}
-      {{- if .volume }}
-      - {name: backups, persistentVolumeClaim: {claimName: {{ $.Release.Name }}-backups}}
+      {{- if .mountPath }}
+      - {name: {{ .volume }}, persistentVolumeClaim: {claimName: {{ $.Release.Name }}-{{ .volume }}}}
       {{- end }}
 ---
 apiVersion: v1

@@ -27,6 +27,9 @@ spec:
         args:
         - init
         - --addr={{ include "hexrd.nodes" . | splitList "," | first }}
+        {{- if include "hexrd.archiveTo" . }}
+        - --with-archiver # a new cluster keeps archived audit rows for 90 days
+        {{- end }}
         {{- if include "hexrd.spire" . }}
         - --join-without-token # SPIRE gives node identities only to this release's pods
         {{- else }}

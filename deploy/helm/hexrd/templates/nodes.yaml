@@ -47,9 +47,7 @@ spec:
         - {name: HEXRD_ADVERTISE, value: "$(POD).{{ .Release.Namespace }}.svc:7443"}
         - {name: HEXRD_TOKEN_FILE, value: /run/tokens/$(POD)}
         {{- include "hexrd.env" (list . "node") | nindent 8 }}
-        {{- with .Values.unseal }}
-        - {name: HEXRD_UNSEAL, value: {{ . | quote }}}
-        {{- end }}
+        - {name: HEXRD_UNSEAL, value: {{ include "hexrd.unseal" . | quote }}}
         {{- with (.Values.metrics).port }}
         - {name: HEXRD_METRICS_BIND, value: ":{{ . }}"}
         {{- end }}

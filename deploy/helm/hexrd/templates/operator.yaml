@@ -1,5 +1,5 @@
-{{- $volume := hasPrefix "file:" .Values.backup.to }}
-{{- $mounted := and $volume (not .Values.backup.separate) -}}
+{{- $backupTo := .Values.backup.separate | empty | ternary (include "hexrd.backupTo" .) "" }}
+{{- $mountPath := include "hexrd.mountPath" $backupTo -}}
 # Backs up the cluster unless backup.separate is set, and is where people run commands as an operator:
 # kubectl exec deploy/{{ .Release.Name }}-operator -- hexrd members
 apiVersion: apps/v1
@@ -29,7 +29,7 @@ spec:
       containers:
       - name: hexrd
         image: {{ .Values.image }}
-        args: {{ if .Values.backup.separate }}[pause]{{ else }}{{ include "hexrd.backupArgs" . }}{{ end }}
+        args: {{ if $backupTo }}{{ include "hexrd.backupArgs" . }}{{ else }}[pause]{{ end }}
         env:
         {{- include "hexrd.env" (list . "operator") | nindent 8 }}
         resources: {{ toJson (.Values.serviceResources | default dict) }}
@@ -37,23 +37,12 @@ spec:
         volumeMounts:
         - {{ include "hexrd.identityMount" . }}
         - {name: tmp, mountPath: /tmp}
-        {{- if $mounted }}
-        - {name: backups, mountPath: {{ trimPrefix "file:" .Values.backup.to }}}
+        {{- if $mountPath }}
+        - {name: backups, mountPath: {{ $mountPath }}}
         {{- end }}
       volumes:
       {{- include "hexrd.identityVolume" (list . "operator") | nindent 6 }}
       - {name: tmp, emptyDir: {}}
-      {{- if $mounted }}
+      {{- if $mountPath }}
       - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}}
       {{- end }}
-{{- if $volume }}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: {{ .Release.Name }}-backups
-  namespace: {{ quote .Release.Namespace }}
-  labels: {{- include "hexrd.labels" . | nindent 4 }}
-  annotations: {helm.sh/resource-policy: keep} # `helm uninstall` leaves backups alone
-spec: {{- include "hexrd.claim" (list . .Values.storage.size) | nindent 2 }}
-{{- end }}
