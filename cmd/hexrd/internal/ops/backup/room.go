@@ -56,7 +56,9 @@ func (h holdings) expendable(keep int, missing int64) (surplus, early []string) 
 	return surplus, nil
 }
 
-// makeRoom deletes old backups for one that did not fit, and reports whether another attempt may succeed.
+// makeRoom deletes the surplus, or else one kept backup, for a backup that did not fit. It reports whether another attempt may succeed.
+//
+// The next attempt shows whether a deletion has freed space. The volume's own count would not: btrfs and ZFS update it later.
 func (s *Schedule) makeRoom(ctx context.Context, f *bucket.Folder, o owner, full *fullError) bool {
 	s.shortOfSpace = true
 	h, err := o.holdings(ctx, f, time.Now().Add(s.Every))
@@ -69,23 +71,31 @@ func (s *Schedule) makeRoom(ctx context.Context, f *bucket.Folder, o owner, full
 		room = free
 	}
 	surplus, early := h.expendable(s.Keep, full.size-room)
-	roomWasTaken := room < s.madeRoomFor && time.Since(s.madeRoomAt) < s.Every
-	if roomWasTaken && len(early) > 0 { // otherwise each retry would give those files another backup
-		s.Log.Warn("other files took the room that was made for this backup, so no more backups are deleted until the next one is due")
-		early = nil
-	}
-	if len(surplus)+len(early) == 0 {
+	switch {
+	case len(surplus) > 0:
+		return s.deleted(ctx, f, surplus...)
+	case len(early) == 0:
+		return false
+	case room < s.expectedRoom:
+		s.Log.Error("deleting an old backup freed no space, so no more are deleted: snapshots or hard links may still hold it, " +
+			"or other files took its room; remove those, or grow the volume")
 		return false
 	}
-	if len(early) > 0 {
-		s.madeRoomFor, s.madeRoomAt = full.size, time.Now()
-		s.Log.Warn("the volume is full, so the oldest backups are deleted early; grow or free it, or lower --keep", "names", early, "keep", s.Keep)
-	}
-	if err := f.Delete(ctx, slices.Concat(surplus, early)...); err != nil {
-		s.Log.Error("the volume is full, and old backups cannot be deleted", "error", err)
+	oldest := early[0]
+	s.Log.Warn("the volume is full, so the oldest backup is deleted early; grow or free it, or lower --keep", "name", oldest, "keep", s.Keep)
+	if !s.deleted(ctx, f, oldest) {
 		return false
 	}
+	s.expectedRoom = room + h.sizeOf(oldest)/2 // file systems round, and keep some space for themselves
 	return true
+}
+
+func (s *Schedule) deleted(ctx context.Context, f *bucket.Folder, names ...string) bool {
+	err := f.Delete(ctx, names...)
+	if err != nil {
+		s.Log.Error("the volume is full, and old backups cannot be deleted", "error", err)
+	}
+	return err == nil
 }
 
 // lacksSpace reports whether the volume is too small for Keep backups of the newest one's size, and for the next one beside them.

@@ -39,8 +39,8 @@ func TestWhatAFullVolumeCosts(t *testing.T) {
 	}
 }
 
-// TestOtherFilesTakeTheRoom: retries must not feed the whole history to a log that keeps filling the volume.
-func TestOtherFilesTakeTheRoom(t *testing.T) {
+// TestDeletionsMustFreeSpace: retries must not feed the whole history to snapshots, or to a log that keeps filling the volume.
+func TestDeletionsMustFreeSpace(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	f, err := bucket.OpenFolder(ctx, t.TempDir())
@@ -59,17 +59,16 @@ func TestOtherFilesTakeTheRoom(t *testing.T) {
 	s := Schedule{Every: time.Hour, Keep: 48, Log: slog.New(slog.DiscardHandler)}
 	for _, step := range []struct {
 		story string
-		later time.Duration
 		full  fullError
 		gone  int
 	}{
-		{"the volume is full", 0, fullError{size: 100}, 1},
-		{"other files took the room", time.Minute, fullError{size: 100}, 1},
-		{"the next backup is due", time.Hour, fullError{size: 100}, 2},
-		{"the room is there, but the store has grown", 0, fullError{size: 150, written: 100}, 3},
-		{"a backup from the future is not one of the newest two", 0, fullError{size: 250, written: 200}, 3},
+		{"the volume is full, and two backups would make room", fullError{size: 150}, 1},
+		{"the deletion freed nothing", fullError{size: 150}, 1},
+		{"a few other bytes were freed", fullError{size: 150, written: 10}, 1},
+		{"the volume has freed the backup after all", fullError{size: 150, written: 100}, 2},
+		{"the room is there, but the store has grown", fullError{size: 250, written: 200}, 3},
+		{"a backup from the future is not one of the newest two", fullError{size: 350, written: 300}, 3},
 	} {
-		s.madeRoomAt = s.madeRoomAt.Add(-step.later)
 		s.makeRoom(ctx, f, own, &step.full)
 		if left, err := f.List(ctx, ""); err != nil || !slices.Equal(left, names[step.gone:]) {
 			t.Fatalf("%s: %q are left: %v", step.story, left, err)
