@@ -11,6 +11,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
+// firstRetry is the pause after a failure at the start, when the cluster may be starting too. It doubles until the work succeeds once.
+const firstRetry = 2 * time.Second
+
 // schedule is how often a command does its work: once, or with --every until SIGTERM.
 type schedule struct {
 	every time.Duration
@@ -39,11 +42,17 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 		}
 	}
 	defer logOwnExpiry(cmd, log)()
+	retry := firstRetry
 	for {
-		if err := work(ctx, log, outputOf(cmd)); err != nil && ctx.Err() == nil {
+		err := work(ctx, log, outputOf(cmd))
+		if err == nil {
+			retry = s.every
+		} else if ctx.Err() == nil {
 			log.Error(failed, "error", err)
 		}
-		if !sleep.For(ctx, time.Until(time.Now().Truncate(s.every).Add(s.every))) {
+		pause := min(retry, time.Until(time.Now().Truncate(s.every).Add(s.every)))
+		retry = min(2*retry, s.every)
+		if !sleep.For(ctx, pause) {
 			return nil
 		}
 	}
