@@ -21,7 +21,7 @@ func newAuditArchiveCommand() *cobra.Command {
 		Use: "archive", Short: "Archive the audit log to a directory or bucket", Args: cobra.NoArgs,
 		Long: `Copy new audit rows to a directory or bucket, where they can be read without a node.
 Requires an auditor's SVID. Each run resumes where the last one stopped; use --every to run
-it as a service. If the audit_keep setting is set, nodes delete old rows once they are archived.
+it as a service. Nodes delete archived rows that are older than the setting audit_keep, unless it is 0.
 
 Standard transparency log tools can verify the archive (C2SP tlog-tiles). Its Merkle tree is
 safe to publish, but the rows show who used which secret. With --reader, the rows are

@@ -45,7 +45,8 @@ into the user's home. Nodes and services need root there, or sudo without a pass
 
 A service needs its hexrd command, and --addr unless it has --ssh or a local node. It gets every file
 in DIR, read-only, in its working directory. A file named env sets its variables, such as a
-bucket's credentials. It can write to /var/lib/hexrd-NAME.
+bucket's credentials. It can write to /var/lib/hexrd-NAME. Installing a new cluster's archiver
+from the CA's directory also sets audit_keep to 90d, unless an operator has set it.
 
 Without --ssh, copy DIR to its machine, and delete it afterwards. To renew, repeat the command with
 only DIR, which then needs no key. A node or a broker keeps running, and other services restart.
@@ -80,6 +81,13 @@ files are kept in /etc/hexrd.replaced until you delete them.`,
 	cmd.Flags().StringVar(&host, "ssh", "", "install on this [USER@]HOST, through the system's ssh")
 	cmd.Flags().String("ca-key", "", "file with the CA's private key, for --ssh (default: ca.key beside DIR)")
 	cmd.Flags().String("binary", "", binaryUsage)
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if dryRun {
+			return run(cmd, args)
+		}
+		return withDefaultAuditKeep(cmd, args, func() error { return run(cmd, args) })
+	}
 	return cmd
 }
 
