@@ -4,10 +4,10 @@ SLOW += test-kubernetes
 REQUIRE_CONTAINERS = why=$$(deploy/check/kubelet.sh $(TOOLS)/kubelet check 2>&1) || { echo "$@ cannot run: $$why"; exit 1; }
 
 .PHONY: test-kubernetes
-test-kubernetes: ## Run the chart on real pods, without SPIRE and with it (IDENTITY=spire, STEPS, DNS_CACHE=30)
+test-kubernetes: ## Run the chart on real pods, without SPIRE, with it, and upgraded (IDENTITY=spire, STEPS, DNS_CACHE=30)
 	@$(REQUIRE_CONTAINERS)
-	$(MAKE) image-for-tests $(TOOLS)/crew/built $(SPIRE)/installed $(TOOLS)/prometheus/installed
-	deploy/check/pods.sh $(TOOLS) $(SPIRE) '$(IDENTITY)' $(STEPS)
+	$(MAKE) image-for-tests $(TOOLS)/crew/built $(SPIRE)/installed $(TOOLS)/prometheus/installed $(RELEASES)/$(LAST_RELEASE)/hexrd
+	deploy/check/pods.sh $(TOOLS) $(SPIRE) $(RELEASES)/$(LAST_RELEASE) '$(IDENTITY)' $(STEPS)
 
 $(TOOLS)/prometheus/installed:
 	$(call UNPACK,prometheus,^$$)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The steps of pods.sh for the default backup volume.
+# The steps of pods.sh for the backup volume.
 
 # The guide installs with backup.separate, so the backup service has the volume here.
 test_upgrade_backup() {

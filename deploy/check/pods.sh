@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs the chart on real pods, without SPIRE and then with it. It takes its commands from ../README.md and the manual.
+# Runs the chart on real pods: without SPIRE, with it, and upgraded from the last release. It takes its commands from ../README.md
+# and the manual.
 #
-#   pods.sh TOOLS SPIRE [builtin|spire [STEP...]]
+#   pods.sh TOOLS SPIRE RELEASE [builtin|spire|upgrade [STEP...]]
 #
-# `make test-kubernetes` fills the directories TOOLS and SPIRE. With STEPs, it runs only those, and leaves the cluster running.
+# `make test-kubernetes` fills the directories TOOLS, SPIRE and RELEASE. With STEPs, it runs only those, and leaves the cluster running.
 set -euo pipefail
-tools=$(realpath "$1") spire=$(realpath "$2") modes=${3:-builtin spire} chosen=${*:4}
+tools=$(realpath "$1") spire=$(realpath "$2") release=$(realpath "$3") modes=${4:-builtin spire upgrade} chosen=${*:5}
 dir=$tools/kubelet hexrd=$tools/image/hexrd
 copy=$dir/state/deploy # with the capitals replaced
 issuer=https://kubernetes.default.svc.cluster.local
@@ -14,6 +15,7 @@ cd "$(dirname "$0")"
 . ./scaling.sh
 . ./backups.sh
 . ./promises.sh
+. ./upgrade.sh
 exec </dev/null
 
 kubelet() { ./kubelet.sh "$dir" "$@"; }
@@ -111,27 +113,34 @@ start_example() {
 	kubectl -n acme wait deploy --all --for condition=Available --timeout 4m
 }
 
+expect_archive() {
+	expect 'audit_keep +2160h' operator settings get
+	eventually prints '^archive +[0-9]' operator status
+}
+
 install_builtin() {
 	kubectl label namespace hexrd pod-security.kubernetes.io/enforce=restricted
 	choose_kms
 	guide identity=builtin | follow
-	guide 'unseal test' | expect '^awskms:.* opens this node' follow
+	expect '^awskms:.* opens this node' kubectl exec hexrd-0 -- hexrd unseal test
+	expect_archive
 }
 
 install_spire() {
 	kubelet spire "$spire"
-	touch "$dir/state/hexrd-values.yaml" # this mode tests the default key files
+	guide_values file >"$dir/state/hexrd-values.yaml"
 	# The default spread can't be met on one machine. The upgrade that corrects it must still initialize the cluster.
 	guide spireClass= | sed 's/--wait//; s/spread=,//' | follow
 	expect 'not initialized yet' chart upgrade --reuse-values --set spread=
 	kubectl delete statefulset hexrd --cascade=foreground
 	chart upgrade --reuse-values --wait
 	start_example agent.yaml
+	expect_archive
 }
 
 start_agent() {
 	local env volume
-	if [ "$mode" = builtin ]; then
+	if [ "$mode" != spire ]; then
 		env='{name: HEXR_CA_FILE, value: /run/id/ca.pem}, {name: HEXR_OIDC_TOKEN_FILE, value: /run/id/token},
 		     {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}'
 		volume='projected: {sources: [{configMap: {name: hexrd-ca}}, {serviceAccountToken: {path: token, audience: "hexrd://prod.example"}}]}'
@@ -176,7 +185,7 @@ are_gone() {
 
 # readmit POD: without SPIRE, a node with an empty volume needs a token.
 readmit() {
-	[ "$mode" = builtin ] || return 0
+	[ "$mode" != spire ] || return 0
 	kubectl patch secret hexrd-join-tokens -p "stringData: {$1: $(operator token create "$1" --replace)}"
 	kubectl delete pod "$1"
 }
@@ -201,7 +210,7 @@ test_deleted_leader() {
 test_renewal() {
 	local certificate=(kubectl get secret/hexrd-certificates -o 'jsonpath={.data.hexrd-0\.pem}') before
 	before=$("${certificate[@]}")
-	follow <<<'hexrd cert renew --dir ~/hexrd-ca --ttl 365d' # the guide's certificates end with the CA, so a renewal would keep them
+	follow <<<'hexrd cert renew --dir ~/hexrd-ca --ttl 365d' # the pods' certificates end with the CA, so a renewal would keep them
 	guide 'cert renew' | follow
 	[ "$("${certificate[@]}")" != "$before" ] || die "the pods still get the old certificates"
 }
@@ -260,6 +269,10 @@ test_two_lost_volumes() {
 
 # steps: prints all steps of the current mode.
 steps() {
+	if [ "$mode" = upgrade ]; then
+		echo start_kubernetes install_release test_{upgrade_with_reused_values,upgrade_with_old_values,replaced_node}
+		return
+	fi
 	echo start_kubernetes "install_$mode"
 	[ "$mode" = spire ] || echo test_hidden_keys
 	echo test_roles

@@ -4,12 +4,15 @@
 # These keep the AWS SDK to the stand-in, which accepts only the access key `node`.
 aws=(AWS_ENDPOINT_URL_KMS=http://10.244.0.1:4599 AWS_EC2_METADATA_DISABLED=true AWS_SECRET_ACCESS_KEY=unchecked)
 
-# Writes the guide's values. Variables stand in for the nodes' cloud role.
+# guide_values UNSEALER: prints the guide's file of values for this kind of unsealer.
+guide_values() { sed -n "/^unseal: $1:/,/^\`\`\`/{/^\`/!p}" ../README.md; }
+
+# Writes the guide's values. Variables stand in for the nodes' cloud role, and volumes for the buckets.
 choose_kms() {
 	serve kms python3 "$PWD/../../test/harness/kms.py" 10.244.0.1 4599
 	eventually grep -q listening "$dir/state/log/kms.log"
 	{
-		sed -n '/^unseal:/,/^```/{/^```/!p}' ../README.md
+		guide_values awskms | sed 's#s3://acme-backups[^"]*#file:/backups/#; s#s3://acme-audit[^"]*#file:/archive/#'
 		printf 'extraEnv:\n  node:\n'
 		printf '%s\n' "${aws[@]}" AWS_ACCESS_KEY_ID=node | sed -E 's/(.*)=(.*)/  - {name: \1, value: "\2"}/'
 	} >"$dir/state/hexrd-values.yaml"
