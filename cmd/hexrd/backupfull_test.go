@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,80 +19,149 @@ import (
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
+// backupVolume is a real volume for the backup service of a real node.
+type backupVolume struct {
+	t        *testing.T
+	dir      string
+	operator []string // flags
+	prefix   string   // of the cluster's backups
+}
+
+func newBackupVolume(t *testing.T, dir string) *backupVolume {
+	t.Helper()
+	u := startUnsealed(t, 1)
+	u.run("n1", 0, "recovery", "create")
+	v := &backupVolume{t: t, dir: dir, operator: []string{"--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr()}}
+	v.prefix = regexp.MustCompile(`hexrd-\w+-`).FindString(v.hexrd("backup", "create", "--to", t.TempDir()))
+	return v
+}
+
+func (v *backupVolume) hexrd(args ...string) string {
+	return runInProcess(v.t, 0, append(args, v.operator...)...)
+}
+
+func (v *backupVolume) backups() []string {
+	names, _ := filepath.Glob(filepath.Join(v.dir, "*.backup"))
+	return names
+}
+
+func (v *backupVolume) filler() string { return filepath.Join(v.dir, "filler") }
+
+// reset leaves only six old backups of one size.
+func (v *backupVolume) reset(size int) {
+	v.t.Helper()
+	for _, name := range append(v.backups(), v.filler()) {
+		_ = os.Remove(name)
+	}
+	for day := 1; day <= 6; day++ {
+		name := fmt.Sprintf("%s202001%02dT000000Z.backup", v.prefix, day)
+		if err := os.WriteFile(filepath.Join(v.dir, name), make([]byte, size), 0o600); err != nil {
+			v.t.Fatal(err)
+		}
+	}
+}
+
+// fill gives all free space to one file. btrfs refuses large writes long before it is full.
+func (v *backupVolume) fill() {
+	v.t.Helper()
+	f, err := os.Create(v.filler())
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	for _, size := range []int{1 << 20, 4096} {
+		for err = nil; err == nil; {
+			_, err = f.Write(make([]byte, size))
+		}
+		if !errors.Is(err, syscall.ENOSPC) {
+			v.t.Fatal(err)
+		}
+		_ = f.Sync()
+	}
+}
+
+// serve runs the service until it has logged a text count times, and returns its log.
+func (v *backupVolume) serve(count int, text string, flags ...string) string {
+	v.t.Helper()
+	var log testcluster.Buffer
+	ctx, cancel := context.WithCancel(v.t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() {
+		execute(ctx, slices.Concat([]string{"backup", "run", "--to", v.dir}, flags, v.operator), nil, &log, &log)
+	})
+	testcluster.Until(v.t, text, func() bool { return strings.Count(log.String(), text) >= count })
+	return log.String()
+}
+
+func (v *backupVolume) check(story string, count int, oldest string, short bool) {
+	v.t.Helper()
+	if names := v.backups(); len(names) != count || !strings.Contains(names[0], oldest) {
+		v.t.Errorf("%s: the volume has %q", story, names)
+	}
+	if status := v.hexrd("status"); strings.Contains(status, "has room for fewer backups than its --keep") != short {
+		v.t.Errorf("%s: %s", story, status)
+	}
+}
+
+const backupsResumed = "waiting for the next backup"
+
 // TestBackupsResumeOnAFullVolume starts the service on a real volume that has no free byte, with six backups of 64 KiB.
 func TestBackupsResumeOnAFullVolume(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
-	u := startUnsealed(t, 1)
-	u.run("n1", 0, "recovery", "create")
-	operator := []string{"--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr()}
-	hexrd := func(args ...string) string { return runInProcess(t, 0, append(args, operator...)...) }
 	dir := t.TempDir()
 	testdisk.Mount(t, dir, 16)
-	prefix := regexp.MustCompile(`hexrd-\w+-`).FindString(hexrd("backup", "create", "--to", t.TempDir()))
-	backups := func() []string {
-		names, _ := filepath.Glob(filepath.Join(dir, "*.backup"))
-		return names
-	}
-	// prepare leaves only six old backups of one size, and a file that takes all other space.
-	filler := filepath.Join(dir, "filler")
-	prepare := func(size int) {
-		t.Helper()
-		for _, name := range append(backups(), filler) {
-			_ = os.Remove(name)
-		}
-		for day := 1; day <= 6; day++ {
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s202001%02dT000000Z.backup", prefix, day)), make([]byte, size), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := os.WriteFile(filler, make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-			t.Fatal(err)
-		}
-	}
-	// serve runs the service until it logs a text, and returns its log.
-	serve := func(keep, until string) string {
-		t.Helper()
-		var log testcluster.Buffer
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		defer running.Wait()
-		defer cancel()
-		running.Go(func() {
-			execute(ctx, append([]string{"backup", "run", "--keep", keep, "--to", dir}, operator...), nil, &log, &log)
-		})
-		testcluster.Until(t, until, func() bool { return strings.Contains(log.String(), until) })
-		return log.String()
-	}
-	check := func(story string, count int, oldest string, short bool) {
-		t.Helper()
-		if names := backups(); len(names) != count || !strings.Contains(names[0], oldest) {
-			t.Errorf("%s: the volume has %q", story, names)
-		}
-		if status := hexrd("status"); strings.Contains(status, "has room for fewer backups than its --keep") != short {
-			t.Errorf("%s: %s", story, status)
-		}
-	}
-	const resumed = "waiting for the next backup"
+	v := newBackupVolume(t, dir)
 
-	prepare(64 << 10)
-	if log := serve("48", resumed); strings.Contains(log, "backup failed") {
+	v.reset(64 << 10)
+	v.fill()
+	if log := v.serve(1, backupsResumed); strings.Contains(log, "backup failed") {
 		t.Error(log)
 	}
-	check("one backup makes room", 6, "20200102", true)
-	serve("48", resumed)
-	check("a restart keeps the warning", 6, "20200102", true)
-	if err := os.Remove(filler); err != nil {
+	v.check("one backup makes room", 6, "20200102", true)
+	v.serve(1, backupsResumed)
+	v.check("a restart keeps the warning", 6, "20200102", true)
+	if err := os.Remove(v.filler()); err != nil {
 		t.Fatal(err)
 	}
-	serve("48", resumed)
-	check("the volume was freed", 6, "20200102", false)
+	v.serve(1, backupsResumed)
+	v.check("the volume was freed", 6, "20200102", false)
 
-	prepare(64 << 10)
-	serve("3", resumed)
-	check("--keep was lowered", 3, "20200105", false)
+	v.reset(64 << 10)
+	v.fill()
+	v.serve(1, backupsResumed, "--keep", "3")
+	v.check("--keep was lowered", 3, "20200105", false)
 
-	prepare(10)
-	serve("48", "backup failed")
-	check("other files filled the volume", 6, "20200101", true)
+	v.reset(10)
+	v.fill()
+	v.serve(1, "backup failed")
+	v.check("other files filled the volume", 6, "20200101", true)
+}
+
+func TestASnapshotCostsOnlyOneBackup(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	disk := t.TempDir()
+	testdisk.MountBtrfs(t, disk)
+	live, snapshot := filepath.Join(disk, "live"), filepath.Join(disk, "snapshot")
+	testdisk.Run(t, "btrfs", "subvolume", "create", live)
+	v := newBackupVolume(t, live)
+	v.reset(2 << 20)
+	testdisk.Run(t, "btrfs", "subvolume", "snapshot", "-r", live, snapshot)
+	v.fill()
+
+	if log := v.serve(6, "backup failed", "--every", "1s"); !strings.Contains(log, "freed no space") {
+		t.Error(log)
+	}
+	v.check("a snapshot holds the backups", 5, "20200102", true)
+
+	testdisk.Run(t, "btrfs", "subvolume", "delete", "--commit-after", snapshot)
+	testdisk.Run(t, "btrfs", "subvolume", "sync", disk)
+	v.reset(2 << 20)
+	testdisk.Run(t, "sync", "-f", disk)
+	v.fill()
+	v.serve(1, backupsResumed)
+	v.check("btrfs without a snapshot", 6, "20200102", true)
 }

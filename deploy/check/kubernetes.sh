@@ -36,33 +36,27 @@ kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
 kubectl apply --server-side --warnings-as-errors --dry-run=server --recursive -f ../kubernetes
 ./values.sh
 ./platforms.sh
-git -C ../.. archive be20b319 deploy/helm | tar -x -C "$dir" # 0.5.0
-./zones.sh "$dir/deploy/helm/hexrd"
+./zones.sh
+./upgrades.sh
 # A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
-helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
-helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
+helm install hexrd ../helm/hexrd -f values/plain.yaml --namespace first --create-namespace >/dev/null
+helm install other ../helm/hexrd -f values/plain.yaml --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
 # The manual's federation outlasts an upgrade.
 eval "$(grep 'kubectl patch clusterspiffeid/hexrd-node' ../../docs/identities.md)"
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'provisioners={acme}' >/dev/null
 [ "$(kubectl get clusterspiffeid/hexrd-node --output 'jsonpath={.spec.federatesWith[0]}')" = partner.example ]
 helm uninstall hexrd --namespace first
-# A release of 0.5.0 upgrades with its values, which lack the newer keys. Its pods change only by the nodes' spreading over zones.
-helm install hexrd "$dir/deploy/helm/hexrd" --namespace first -f values/cloud.yaml --set example=true,stray=1 >/dev/null
-pods() { kubectl get statefulsets,deployments --namespace first --output 'jsonpath={..template}'; }
-before=$(pods)
-helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values | grep 'unknown values: "stray"'
-[ "$(pods | sed 's/"topologySpreadConstraints":[^]]*],//')" = "$before" ]
+# An upgrade adds and removes what the values ask for.
+helm install hexrd ../helm/hexrd --namespace first -f values/cloud.yaml >/dev/null
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set 'roles={acme/crew/writer},provisioners={acme},metrics.prometheusRule=true' >/dev/null
 kubectl get prometheusrule/hexrd --namespace first --output 'jsonpath={.spec}' >"$dir/rules.json"
 promtool check rules "$dir/rules.json" | grep " $(grep -c -e '- alert:' ../prometheus/alerts.yaml) rules"
 [ "$(kubectl get clusterspiffeids | grep -c acme-crew)" = 2 ]
 helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --set-json 'roles=[]' >/dev/null
 [ "$(kubectl get clusterspiffeids | grep -c acme-crew)" = 0 ]
-helm upgrade hexrd ../helm/hexrd --namespace first --reset-then-reuse-values >/dev/null
-[ "$(kubectl get deploy/hexrd-backup --namespace first --output 'jsonpath={..limits.memory}')" = 1Gi ]
 helm uninstall hexrd --namespace first
 # Lowering `nodes` is refused while a departing pod is ready, or while the pods that stay can't tolerate a restart.
-helm install hexrd ../helm/hexrd --namespace first --set nodes=5,init=false >/dev/null
+helm install hexrd ../helm/hexrd -f values/plain.yaml --namespace first --set nodes=5,init=false >/dev/null
 ready() { kubectl patch "pod/hexrd-$1" --namespace first --subresource status --patch "status: {conditions: [{type: Ready, status: '$2'}]}"; }
 upgrade() { helm upgrade hexrd ../helm/hexrd --namespace first --reuse-values --dry-run=server --set "$1" >/dev/null; }
 for n in 0 1 2 3 4; do
@@ -79,7 +73,7 @@ ready 0 False
 upgrade nodes=3 2>&1 | grep 'First repair hexrd-0,'
 helm uninstall hexrd --namespace first
 # A release that is to restore a backup begins no cluster.
-[ "$(helm template hexrd ../helm/hexrd --set init=false | grep -c '^kind: Job')" = 0 ]
+[ "$(helm template hexrd ../helm/hexrd -f values/plain.yaml --set init=false | grep -c '^kind: Job')" = 0 ]
 for values in values/*.yaml; do
 	name=$(basename "$values" .yaml)
 	helm lint --strict --quiet ../helm/hexrd -f "$values"
@@ -90,7 +84,7 @@ for values in values/*.yaml; do
 done
 [ "$(kubectl get deployments --namespace builtin --output 'jsonpath={..audience}')" = 'hexrd://prod.example hexrd://prod.example' ]
 # The release "cloud" shows that this SPIRE uses a class.
-helm install other ../helm/hexrd --namespace second 2>&1 | grep -e '--set spireClass=spire-server-spire'
+helm install other ../helm/hexrd -f values/plain.yaml --namespace second 2>&1 | grep -e '--set spireClass=spire-server-spire'
 [ "$(kubectl get statefulset/hexrd --namespace builtin --output json | grep -cE 'azure.workload.identity/use|"registry"|HEXRD_LOG_LEVEL')" = 3 ]
 # Every pod gets the platform's settings.
 settings='{.metadata.annotations.inject} {.spec.nodeSelector.secrets} {.spec.tolerations[0].key} {.spec.priorityClassName} {..limits.cpu}'
@@ -99,4 +93,4 @@ settings='{.metadata.annotations.inject} {.spec.nodeSelector.secrets} {.spec.tol
 # Only the nodes' service account has the role that may use the KMS key.
 test "$(kubectl get serviceaccounts --namespace cloud --output json | grep -c role/hexrd-node)" = 1
 # A release that was tried out can move to a KMS.
-helm template hexrd ../helm/hexrd --namespace plain --set unseal=awskms:ARN | kubectl apply --server-side --namespace plain -f -
+helm template hexrd ../helm/hexrd -f values/plain.yaml --namespace plain --set unseal=awskms:ARN | kubectl apply --server-side --namespace plain -f -

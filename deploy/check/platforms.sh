@@ -33,7 +33,7 @@ labelled=$(helm template hexrd ../helm/hexrd -f values/platform.yaml "${aks[@]}"
 [ "$labelled" = 'hexrd hexrd-auditor hexrd-backup' ] || { echo "FAIL: the label for AKS reaches: $labelled"; exit 1; }
 
 # No upgrade can change the claims, but the guide's commands make way for another install.
-chart() { helm "$1" hexrd ../helm/hexrd --namespace hexrd "${@:2}" >/dev/null; }
+chart() { helm "$1" hexrd ../helm/hexrd --namespace hexrd -f values/plain.yaml "${@:2}" >/dev/null; }
 chart install --create-namespace
 # No controller runs here, so this creates a claim as the StatefulSet would, and removes the protection of unused claims.
 from_statefulset() { kubectl get statefulset/hexrd --namespace hexrd --output "jsonpath={$1}"; }

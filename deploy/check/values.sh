@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-try() { output=$(helm install hexrd ../helm/hexrd --dry-run=client "$@" 2>&1); }
+try() { output=$(helm install hexrd ../helm/hexrd --dry-run=client -f values/plain.yaml "$@" 2>&1); }
 die() { echo "FAIL: $*: $(tail -n 5 <<<"$output")" >&2; exit 1; }
 
 # refused SETTING PATTERN
@@ -24,9 +24,20 @@ refused trustDomain=spiffe://prod.example 'trustDomain.*does not match'
 refused metrics.serviceMonitor=true 'set metrics.port'
 refused metrics.port=7443 'cannot be 7443'
 
+# A new release needs three choices, and the refusal's flag provides them.
+refused unseal= '^  unseal +awskms'
+refused unseal=none '^  unseal +awskms'
+refused backup.to= '^  backup.to +a bucket'
+refused backup.to=/tmp/ '^  backup.to +a bucket'
+refused archive= '^  archive +a bucket'
+! output=$(helm template hexrd ../helm/hexrd 2>&1) || die "the chart has defaults"
+helm template hexrd ../helm/hexrd --set "$(sed -n 's/.*add --set //p' <<<"$output")" >/dev/null || die "the refusal's flag does not work"
+try --set backup.to=none,backup.separate=true && ! grep -qE 'backup, run|"backup","run"|hexrd-backups|"archive"|--with-archiver' <<<"$output" || die "none is a place"
+try --set archive=file:/archive/ && [ "$(grep -cE 'hexrd-archive\b|--with-archiver' <<<"$output")" = 3 ] || die "the archive lacks its volume or its period"
+
 # What worked without a schema still does.
-try --set archiveReaders=,imagePullSecrets=,resources=,example=,roles=,provisioners=,spread=false,archive=false,witness=1 \
-	--set-string backup.separate=true || die "values that 0.5.0 took were refused"
+try --set archiveReaders=,imagePullSecrets=,resources=,example=,roles=,provisioners=,spread=false,witness=1 \
+	--set-string backup.separate=true || die "values that the last release took were refused"
 try -f <(echo 'podAnnotations: {node: {account: 12345678}}') && grep -qF '"12345678"' <<<"$output" || die "a number was changed"
 
 # The schema covers every value: none takes a list of lists.
@@ -41,7 +52,7 @@ for pods in 'provisioners={acme}' example=true; do
 	! grep -q 'audience:.*hexrd://' <<<"$output" || die "$pods has no valid audience"
 done
 
-# The notes warn of the default backup volume.
+# The notes warn of a backup volume.
 try && grep -q 'deleted with the namespace' <<<"$output" || die "the notes lack the warning about backups"
 try --set backup.to=s3://b/ && ! grep -q 'deleted with the namespace' <<<"$output" || die "the notes warn of a bucket"
 

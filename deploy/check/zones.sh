@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Usage: zones.sh OLD-CHART. Has Kubernetes's own scheduler and controllers place the nodes, in the API of kubernetes.sh.
-# Machines and volumes are only objects, so no pod starts. OLD-CHART is a release that does not spread its nodes over zones.
+# Has Kubernetes's own scheduler and controllers place the nodes, in the API of kubernetes.sh.
+# Machines and volumes are only objects, so no pod starts.
 set -euo pipefail
 cd "$(dirname "$0")"
-old=$1 new=../helm/hexrd log=$(mktemp)
+log=$(mktemp)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm "$log"' EXIT
 
 die() { echo "FAIL: $*"; tail "$log"; kubectl -n hexrd get pods,pvc -o wide; exit 1; }
-chart() { helm "$1" hexrd "$2" -n hexrd --set init=false,storage.class=zonal "${@:3}" >/dev/null; }
+chart() { helm "$1" hexrd ../helm/hexrd -n hexrd -f values/plain.yaml --set init=false,storage.class=zonal "${@:2}" >/dev/null; }
 guide() { sed -n '/^#* Spread the nodes over zones/,/^#/s/^ *\$ //p' ../README.md | grep "$1"; }
 
 # machine NAME SIZE [ZONE]: adds a machine with SIZE cores and GiB, and four volumes that only its zone can attach.
@@ -35,14 +35,21 @@ machine() {
 
 # The scheduler prefers emptier machines, so left to itself it takes both in zone a.
 three_zones() { for m in 1 2; do machine a$m 64 a; machine b$m 4 b; machine c$m 2 c; done; }
+two_zones() { machine a1 64 a; machine a2 64 a; machine b1 4 b; }
 one_zone() { for m in 1 2 3; do machine a$m 4 a; done; }
 no_zones() { for m in 1 2 3; do machine m$m 4; done; }
 
-# install CHART MACHINES
+# add MACHINES
+add() {
+	"$@" | kubectl create -f - >/dev/null
+	kubectl taint nodes -l '!added' node.kubernetes.io/not-ready- >/dev/null
+	kubectl label nodes -l '!added' added=true >/dev/null
+}
+
+# install MACHINES
 install() {
-	"$2" | kubectl create -f - >/dev/null
-	kubectl taint nodes --all node.kubernetes.io/not-ready- >/dev/null
-	chart install "$1" --create-namespace
+	add "$1"
+	chart install --create-namespace
 }
 
 remove() {
@@ -71,22 +78,21 @@ kubectl create -f - <<-END
 END
 remove
 
-install $new three_zones
+install three_zones
 expect 'a b c' 'three zones'
 remove
-install $new one_zone
+install one_zone
 expect 'a a a' 'one zone'
 remove
-install $new no_zones
+install no_zones
 expect '' 'no zones'
 remove
 
-install "$old" three_zones
-expect 'a a b' 'an old release'
-chart upgrade $new --reuse-values
-kubectl -n hexrd wait statefulset/hexrd --for 'jsonpath={.status.observedGeneration}=2' --timeout 2m
-kubectl -n hexrd delete pods --all --force --wait=false &>>"$log" # the rollout would wait for them to become ready
-expect 'a a b' 'its upgrade'
+install two_zones
+expect 'a a b' 'two zones'
+add machine c1 2 c
+kubectl -n hexrd delete pods --all --force --wait=false &>>"$log"
+expect 'a a b' 'a restart with a third zone'
 crowded=$(awk '$2 == "a" { print $1; exit }' <<<"$shown")
 guide delete | sed "s/hexrd-1/$crowded/; /delete pod/s/$/ --force --wait=false/" | bash -e &>>"$log" # no kubelet confirms a deletion
 expect 'a b c' "the guide's move"

@@ -2,7 +2,8 @@
 identity: builtin
 trustDomain: prod.example
 archive: "azblob://audit/hexrd/?storage_account=acme"
-backup: {separate: true}
+unseal: azurekeyvault:https://acme.vault.azure.net/keys/hexrd
+backup: {to: "file:/backups/", separate: true}
 witness: true
 example: true
 imagePullSecrets: [{name: registry}]

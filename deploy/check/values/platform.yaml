@@ -1,7 +1,8 @@
 # What a platform team sets, with every kind of pod that SPIRE serves.
 spireClass: spire-server-spire
 archive: "s3://audit/hexrd/"
-backup: {separate: true}
+unseal: gcpkms:projects/acme/locations/global/keyRings/hexrd/cryptoKeys/hexrd
+backup: {to: "file:/backups/", separate: true}
 witness: true
 example: true
 roles: [acme/crew/writer, acme/crew/Fact_Checker, acme/crew/fact-checker, acme/solo/main, 123/crew/writer]
