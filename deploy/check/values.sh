@@ -13,7 +13,7 @@ refused() {
 }
 
 refused image.tag=1 'image.*want string'
-refused unseal.awskms=ARN 'unseal.*want.*string'
+refused 'unseal={awskms:ARN}' 'unseal.*want.*string'
 refused backup.separate=no 'backup/separate.*true, false'
 refused 'storage.keySize={4Gi}' 'storage/keySize.*want'
 refused 'roles={writer}' 'is not NAMESPACE/'

@@ -16,7 +16,7 @@ func TestOnlyANewClusterGetsAuditKeep(t *testing.T) {
 	export := "mkdir audit; hexrd cert issue /hexr/auditor/export; " + hexrdAs("export") + "audit archive --to audit/"
 	for story, c := range map[string]struct {
 		before string
-		day    int
+		day    int64
 		want   string
 	}{
 		"a new cluster":        {"true", 0, ninetyDays},
