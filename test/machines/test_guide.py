@@ -44,7 +44,7 @@ def test_cluster_and_services(sh):
     sh.env["HEXR_CONTEXT"] = "prod"
     (sh.directory / "recovery").write_text(follow(sh, "Create a recovery key"))
     assert re.search("archive +none", sh("hexrd status"))
-    follow(sh, "Services")
+    assert "set audit_keep to 90d" in follow(sh, "Services")
     assert re.search("audit_keep +2160h", sh("hexrd settings get"))
     sh.wait_for("hexrd status | grep -cE '^(backup|archive) .* old$' | grep 2")
     follow(sh, "Logins")

@@ -28,7 +28,7 @@ func TestAnUntouchedClusterServesInYearFive(t *testing.T) {
 	s.start("backup", hexrdAs("backup")+"backup run --every 2s --to backups/")
 	s.start("archive", hexrdAs("archive")+"audit archive --every 2s --to audit/")
 	s.start("keysync", hexrdAs("keysync")+"oidc sync --every 2s")
-	s.run(admin + strings.TrimPrefix(guide("audit_keep"), "hexrd "))
+	s.run(admin + "settings set audit_keep 90d") // as `hexrd install` does
 	s.run("hexrd cert issue acme/bot --name bot; echo sk-1234 | " + hexrdAs("bot") + "put key")
 
 	s.moveToDay(t, 400)
