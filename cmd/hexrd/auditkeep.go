@@ -77,11 +77,18 @@ func withDefaultAuditKeep(cmd *cobra.Command, args []string, installation func()
 	if isNew {
 		failure = setDefaultAuditKeep(ctx, o, c)
 	}
+	var settings map[string]string
 	if failure == nil {
-		return nil
+		settings, failure = c.Settings(ctx)
 	}
-	return o.step(install.Step{What: fmt.Sprintf("could not check audit_keep (%v). If it is 0s, the nodes never delete audit rows: "+
-		"run `hexrd settings set audit_keep 90d` as an operator", failure)})
+	const advice = "the nodes never delete audit rows. To delete archived rows after 90 days, run `hexrd settings set audit_keep 90d` as an operator"
+	switch {
+	case failure != nil:
+		return o.step(install.Step{What: fmt.Sprintf("could not check audit_keep (%v). If it is 0s, %s", failure, advice)})
+	case settings[auditKeep] == "0s":
+		return o.step(install.Step{What: "audit_keep is 0s, so " + advice})
+	}
+	return nil
 }
 
 // dialCertDir calls the nodes of a CA's directory as its operator. The environment may be set up for another cluster.

@@ -78,6 +78,13 @@ def test_another_kind_of_command_leaves_the_archive_alone(sh):
     assert "To run both" in sh("hexrd install archive --ssh root@node1 -- audit witness --every 10m", code=2)
 
 
+def test_installing_the_archiver_again_keeps_an_operators_choice(sh: Shell) -> None:
+    sh("hexrd settings set audit_keep 0s")
+    (install,) = (command for command in commands("Services") if "install archive" in command)
+    (advice,) = re.findall("audit_keep is 0s.*`(.*)`", sh(install))
+    assert re.search("audit_keep +2160h", sh(advice))
+
+
 def test_a_service_keeps_its_credentials_private(sh):
     install = "ssh root@apps hexrd install /etc/hexrd-broker"
     sh("ssh root@apps ln -s /etc/shadow /etc/hexrd-broker/link")
