@@ -1,6 +1,7 @@
 package system
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -15,13 +17,15 @@ import (
 // TestNoCommandChoosesAnUnsealer includes 0.10.0's variable for a key file, which hexrd ignores.
 func TestNoCommandChoosesAnUnsealer(t *testing.T) {
 	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // a command that does not refuse keeps running
+	defer cancel()
 	dir := t.TempDir()
 	identity := identityFlags(testcluster.NewAuthority(t), t.TempDir(), "/hexr/node/n1")
 	for _, command := range []string{
 		"start", "join 127.0.0.1:1 --token-file -", "restore backup --shares -", "recovery open --shares -",
 		"convert old --old-keys old.key --audit-file rows",
 	} {
-		cmd := exec.CommandContext(t.Context(), binary(t), slices.Concat(strings.Fields(command), identity, []string{"--data-dir", "data"})...)
+		cmd := exec.CommandContext(ctx, binary(t), slices.Concat(strings.Fields(command), identity, []string{"--data-dir", "data"})...)
 		cmd.Dir, cmd.Stdin = dir, openInput(t, "") // the refusal comes before anybody types a share
 		cmd.Env = append(os.Environ(), "HEXRD_WRAPPER_KEY="+filepath.Join(dir, "wrapper.key"))
 		out, _ := cmd.CombinedOutput()
@@ -43,12 +47,13 @@ func TestANodeRemembersItsUnsealers(t *testing.T) {
 	n.logs("hexrd join")
 	n.signal(syscall.SIGTERM)
 
-	n.launch(nil, "start", "--unseal=")
+	n.env = []string{"HEXRD_WRAPPER_KEY=" + filepath.Join(n.dir, "ignored.key")}
+	n.launch(nil, "start")
 	n.call(operator, "", "init")
 	n.logs("node runs")
 	n.signal(syscall.SIGTERM)
 
-	n.launch(nil, "start", "--unseal=")
+	n.launch(nil, "start")
 	if status := n.call(operator, "", "status"); !strings.Contains(status, "\nkey file  on n1: ") {
 		t.Errorf("the status does not name the key file's node:\n%s", status)
 	}
