@@ -44,7 +44,8 @@ def test_cluster_and_services(sh):
     sh.env["HEXR_CONTEXT"] = "prod"
     (sh.directory / "recovery").write_text(follow(sh, "Create a recovery key"))
     assert re.search("archive +none", sh("hexrd status"))
-    follow(sh, "Services")
+    assert "set audit_keep to 90d" in follow(sh, "Services")
+    assert re.search("audit_keep +2160h", sh("hexrd settings get"))
     sh.wait_for("hexrd status | grep -cE '^(backup|archive) .* old$' | grep 2")
     follow(sh, "Logins")
     sh.wait_for("hexrd status > status && ! grep WARNING status")
@@ -75,6 +76,13 @@ def test_changing_a_service(sh):
 
 def test_another_kind_of_command_leaves_the_archive_alone(sh):
     assert "To run both" in sh("hexrd install archive --ssh root@node1 -- audit witness --every 10m", code=2)
+
+
+def test_installing_the_archiver_again_keeps_an_operators_choice(sh: Shell) -> None:
+    sh("hexrd settings set audit_keep 0s")
+    (install,) = (command for command in commands("Services") if "install archive" in command)
+    (advice,) = re.findall("audit_keep is 0s.*`(.*)`", sh(install))
+    assert re.search("audit_keep +2160h", sh(advice))
 
 
 def test_a_service_keeps_its_credentials_private(sh):
