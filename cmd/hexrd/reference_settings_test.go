@@ -45,7 +45,7 @@ var settingMeanings = []struct{ name, meaning string }{
 	{"in_flight_max", "How many accesses one SPIFFE ID can have in progress at each node. Until you set it, a busy node [allows fewer](api.md#limits)."},
 	{"streams_max", "How many streams, such as watches, one SPIFFE ID can have open at each node. Until you set it, a busy node allows fewer."},
 
-	{"audit_keep", "The age at which nodes delete audit rows, if those are [archived](audit.md#archive-retention-proofs). With 0s, nodes keep all rows."},
+	{"audit_keep", "The age at which nodes delete audit rows, if those are [archived](audit.md#archive-retention-proofs). With 0s, nodes keep all rows. Installing a new cluster's archiver sets 90d."},
 	{"audit_scan_max", "How many rows a node scans for one page of an audit query."},
 	{"audit_witnesses", "The policy that names the [witnesses](audit.md#witnesses) of the audit log."},
 
