@@ -101,7 +101,11 @@ func TestOverloadedNodeSheds(t *testing.T) {
 	}
 	l.Stop("n1") // which records the throttled callers
 	l.StartNode("n1")
-	_, rows := l.raw("/hexr/auditor/ann", "GET", "/v1/audit?operation=throttled", nil)
+	var rows []byte
+	testcluster.Until(t, "an election", func() bool {
+		_, rows = l.raw("/hexr/auditor/ann", "GET", "/v1/audit?operation=throttled", nil)
+		return !strings.Contains(string(rows), "NO_LEADER")
+	})
 	if text := string(rows); strings.Contains(text, bot) || !strings.Contains(text, "/acme/busy/") { // those held back their requests
 		t.Errorf("the audit blames the wrong callers: %s", text)
 	}

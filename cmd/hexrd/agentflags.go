@@ -42,7 +42,7 @@ func chooseAgent(cmd *cobra.Command, cfg *caller.Config) error {
 	case hasScope:
 		cfg.WithAgent = commandLine(cmd) + " --agent"
 	case hasAs: // it starts a program, whose arguments may hold values
-		cfg.WithAgent = cmd.CommandPath() + " --as"
+		cfg.WithAgent = "--as"
 	}
 	if cfg.As != "" && !caller.IsAgent(cfg.As) {
 		return exit.Usagef("name the agent as TENANT/AGENT. For one of its roles, add --scope ROLE")

@@ -10,7 +10,9 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // importHidden is `hexrd run --import` for a provisioner of any cluster.
@@ -44,14 +46,17 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 // askToHide refuses an import that would store known keys readable. hexrd cannot choose, because the cluster may have no broker.
 func askToHide(cmd *cobra.Command, plan *importer.Plan) error {
 	var paths []string
-	for _, e := range plan.ReadableKeys {
-		paths = append(paths, e.Path)
+	for _, key := range plan.ReadableKeys {
+		paths = append(paths, key.Name)
 	}
 	hide := "run `" + commandLine(cmd) + " --hide`"
 	if cmd.Flags().Changed("from") || cmd.Flags().Changed("prefix") { // --hide does not support those
 		first := plan.ReadableKeys[0]
-		flags, _ := hidingFlags(plan.Variable(first))
-		hide = "first store each as in `hexrd put " + first.Path + flags + repeatFlags(cmd, scopeFlags...) + callerFlags(cmd) + "`"
+		flags, _ := hidingFlags(first, visibility.KnownService(first))
+		hide = "first store each as in `hexrd put " + shell.Word(first.Name) + flags + repeatFlags(cmd, scopeFlags...) + callerFlags(cmd) + "`"
+	}
+	if plan.HasKeyInField {
+		hide += ", and then import with --split"
 	}
 	return exit.Usagef("every agent in this scope could read %s, so nothing was imported. To hide such keys behind a broker, %s. "+
 		"To let agents read them, run `%s --hide=false`", notice.ShortList(paths), hide, commandLine(cmd))

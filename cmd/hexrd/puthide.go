@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -71,9 +73,12 @@ func fitsPreset(v visibility.Variable, service presets.Service) bool {
 	return named.IsPublic() && service.Name != "" && presets.Misdirected(service.Binding(), v.Beside, os.Getenv) == nil
 }
 
-// hidingFlags returns the flags of a put that hides a known service's key, after a space. They are empty for any other variable.
-func hidingFlags(v visibility.Variable) (flags string, needsProxy bool) {
-	switch service := visibility.Judge(v).Preset; {
+// hidingFlags returns the flags of a put that hides a service's key, after a space. They are empty if the service has no name.
+func hidingFlags(v visibility.Variable, service presets.Service) (flags string, needsProxy bool) {
+	if v.Name = path.Base(v.Name); len(service.Keys) > 0 && !slices.Contains(slices.Concat(service.Keys, service.Aliases), v.Name) {
+		v.Name = service.Keys[0] // a run finds a preset's key at any path
+	}
+	switch {
 	case service.Name == "":
 		return "", false
 	case fitsPreset(v, service):
@@ -86,7 +91,7 @@ func hidingFlags(v visibility.Variable) (flags string, needsProxy bool) {
 // askForBinding refuses a provisioner's put that would store a known service's new key readable. hexrd cannot choose for it, because
 // the cluster may have no broker. An agent cannot hide a key, so it has nothing to choose.
 func askForBinding(ctx context.Context, cmd *cobra.Command, c *client.Client, v visibility.Variable) error {
-	flags, _ := hidingFlags(v)
+	flags, _ := hidingFlags(v, visibility.KnownService(v))
 	if flags == "" {
 		return nil
 	}
@@ -106,7 +111,7 @@ func suggestBroker(cmd *cobra.Command, v visibility.Variable, resp *hexrv1.PutRe
 	if warning := visibility.HidingWarning(v.Name, resp.GetBinding()); warning != "" {
 		cmd.PrintErrln("hexrd:", warning)
 	}
-	flags, needsProxy := hidingFlags(v)
+	flags, needsProxy := hidingFlags(v, visibility.Judge(v).Preset)
 	if flags == "" || resp.GetBinding() != nil || cmd.Flags().Changed("hide") {
 		return
 	}

@@ -57,7 +57,7 @@ func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 }
 
 // isName matches what may be a mistyped command or flag. Any other argument that hexrd does not know may be a key, so no error repeats it.
-var isName = lazyregexp.New(`^(.|[a-z][a-z-]{0,22}[a-z])$`).MatchString
+var isName = lazyregexp.New(`^(.|[a-z]{2,14}(([_-][a-z]|[A-Z])[a-z]{1,11}){0,2})$`).MatchString
 
 // withoutValue replaces cobra's error for an argument that a command does not take, which repeats that argument.
 func withoutValue(err error, args []string) error {

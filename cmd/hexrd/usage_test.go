@@ -154,7 +154,8 @@ func TestErrorsRepeatNoValue(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"put KEY --brokr openai": "--brokr", "put KEY --expire=1h": "--expire", "put KEY -file key": "-file with two dashes", "put KEY -x": "-x", "stauts": "stauts",
+		"put KEY --brokr openai": "--brokr", "put KEY --expire=1h": "--expire", "put KEY -file key": "-file with two dashes", "put KEY -x": "-x",
+		"import a --dry_run": "--dry_run", "put KEY --expiresIn 1h": "--expiresIn", "stauts": "stauts",
 	} {
 		var said strings.Builder
 		if code := execute(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exit.Usage || !strings.Contains(said.String(), want) {

@@ -36,6 +36,13 @@ def test_a_role_gains_no_secret(sh: User) -> None:
     assert sh(f"{nested} OWN -- printenv OWN") == "2\n"
 
 
+def test_another_projects_directory_gets_no_secret(sh: User) -> None:
+    sh(f"mkdir web docs && cd web && hexrd run --as dev/{sh.directory.name}-web --import /dev/null -- true")
+    for command in ("hexrd run -- printenv COLOR", "echo red | hexrd put COLOR"):
+        assert "outside the sandbox" in sh(f"{RUN} -- sh -c 'cd web; {command}'", code=2)
+    assert sh(f"{RUN} -- sh -c 'cd docs; hexrd get COLOR'") == "teal"
+
+
 def test_what_stays_refused(sh: User) -> None:
     for line, remedy in {
         "-- hexrd run --as dev/mcp/github --only GITHUB_TOKEN": "Remove --as",

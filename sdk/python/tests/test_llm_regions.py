@@ -91,6 +91,7 @@ def chosen_url(monkeypatch: pytest.MonkeyPatch, at_import: dict[str, str], later
     [
         ({}, {"OPENAI_BASE_URL": EU}, EU),
         ({"OPENAI_API_BASE": EU}, {}, EU),
+        ({}, {"OPENAI_API_BASE": (with_port := "https://eu.api.openai.com:443/v1")}, with_port),
         ({"OPENAI_BASE_URL": EU}, {"OPENAI_BASE_URL": GLOBAL}, EU),
         ({"OPENAI_BASE_URL": f"http://127.0.0.1:9/{'a' * 26}/eu.api.openai.com/v1"}, {"OPENAI_BASE_URL": EU}, EU),
         ({"OPENAI_BASE_URL": f"http://127.0.0.1:9/{'0' * 32}/hexr~KEY/eu.api.openai.com/v1"}, {}, EU),
@@ -105,9 +106,10 @@ def test_the_default_url(
 
 
 @pytest.mark.parametrize("variable", ["OPENAI_BASE_URL", "OPENAI_API_BASE"])
-def test_a_region_cannot_be_changed_later(monkeypatch: pytest.MonkeyPatch, variable: str) -> None:
+@pytest.mark.parametrize("later", ["OPENAI_BASE_URL", "OPENAI_API_BASE"])
+def test_a_region_cannot_be_changed_later(monkeypatch: pytest.MonkeyPatch, variable: str, later: str) -> None:
     with pytest.raises(InvalidRequestError, match="changed after hexr was imported"):
-        chosen_url(monkeypatch, {variable: EU}, {"OPENAI_BASE_URL": "https://us.api.openai.com/v1"})
+        chosen_url(monkeypatch, {variable: EU}, {later: "https://us.api.openai.com/v1"})
 
 
 @pytest.mark.usefixtures("hexr_secrets")

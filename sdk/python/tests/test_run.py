@@ -171,6 +171,6 @@ def test_only_refuses_other_secrets(laptop: Laptop) -> None:
 
 
 def test_only_warns_of_a_key_without_its_server(laptop: Laptop) -> None:
-    laptop.put("gateway/*", "OPENAI_API_KEY", "sk-of-the-gateway")
+    laptop.put("gateway/*", "OPENAI_API_KEY", "sk-of-the-gateway", "--broker none")
     laptop.put("gateway/*", "OPENAI_BASE_URL", "http://127.0.0.1/v1")
     assert "without OPENAI_BASE_URL" in laptop.sh("hexrd run --as dev/gateway --only OPENAI_API_KEY true").stderr

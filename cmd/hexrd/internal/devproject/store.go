@@ -83,3 +83,17 @@ func MoveHome(ctx context.Context, dir, from, to string) error {
 	move := func(ps Projects) (Projects, error) { return ps.moved(from, to), nil }
 	return errors.Join(Update(ctx, dir, move), update(ctx, localstate.Forgotten.Path(dir), move))
 }
+
+// OfferToSandbox tells a sandbox which agents the directories in root have. dir is where its SandboxLink leads.
+func OfferToSandbox(ctx context.Context, dir string, all Projects, root string) error {
+	var inside Projects
+	for _, p := range all.Explicit() {
+		if _, isBelow := p.counterpart(root, root); isBelow {
+			inside = append(inside, Project{Dir: p.Dir, Agent: p.Agent})
+		}
+	}
+	if len(inside) == len(inside.At(root)) {
+		return nil
+	}
+	return Update(ctx, dir, func(Projects) (Projects, error) { return inside, nil })
+}

@@ -33,6 +33,11 @@ func (r *run) nest(ctx context.Context, flags client.Config) error {
 	case !own: // another cluster, which --reach allows
 		return nil
 	}
+	if r.As == "" {
+		if _, err := r.Caller.FindOuter(ctx, r.who); err != nil {
+			return err
+		}
+	}
 	r.Broker = cmp.Or(r.Broker, outer.Broker)
 	if r.Proxy == nil {
 		r.proxy = outer.Mode.WithProxy()

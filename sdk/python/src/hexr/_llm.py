@@ -66,7 +66,7 @@ class OpenAI:
         own="https://api.openai.com/v1",
         variable="OPENAI_BASE_URL",
         other_variable="OPENAI_API_BASE",
-        regional=r"https://[a-z]{2}\.api\.openai\.com/v1/?",
+        regional=r"(?i)https://[a-z]{2}\.api\.openai\.com(:443)?/v1/?",
     )
 
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:

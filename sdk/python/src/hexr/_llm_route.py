@@ -39,13 +39,17 @@ class Endpoints:
         url, now = ENVIRONMENT.get(self.variable) or self.own, os.environ.get(self.variable, "")
         if _host(url) == _host(self.own):
             named = (ENVIRONMENT.get(self.other_variable), now, os.environ.get(self.other_variable))
-            url = next((it for it in named if it and re.fullmatch(self.regional, past_broker(it))), url)
+            url = next((it for it in named if it and self._is_regional(it)), url)
         if now and _host(now) not in (_host(url), _host(self.own)):
-            raise InvalidRequestError(
-                f"{self.variable} changed after hexr was imported, so nothing was sent: set it before the import, "
-                f'or pass base_url=os.environ["{self.variable}"]'
-            )
+            raise _changed(self.variable)
+        other = os.environ.get(self.other_variable, "")
+        is_new = other != ENVIRONMENT.get(self.other_variable)
+        if is_new and self._is_regional(url) and self._is_regional(other) and _host(other) != _host(url):
+            raise _changed(self.other_variable)
         return url
+
+    def _is_regional(self, url: str) -> bool:
+        return bool(url and re.fullmatch(self.regional, past_broker(url)))
 
     def _to_broker(self, url: str, secret: str) -> str:
         if url.rstrip("/") == (ENVIRONMENT.get(self.variable) or self.own).rstrip("/"):  # `hexrd run` has arranged for it
@@ -61,8 +65,15 @@ class Endpoints:
         )
 
 
+def _changed(variable: str) -> InvalidRequestError:
+    return InvalidRequestError(
+        f"{variable} changed after hexr was imported, so nothing was sent: set it before the import, "
+        f'or pass base_url=os.environ["{variable}"]'
+    )
+
+
 def _host(url: str) -> str:
-    return urlsplit(past_broker(url)).netloc
+    return urlsplit(past_broker(url)).netloc.lower().removesuffix(":443")
 
 
 @functools.lru_cache(maxsize=64)

@@ -39,7 +39,7 @@ type Config struct {
 	UsesProject bool   // the working directory's project applies, if nothing names a cluster
 
 	As string // TENANT/AGENT of the dev cluster, instead of the working directory's agent
-	// WithAgent is the command line, followed by the flag that names an agent. It is empty if the command has no such flag.
+	// WithAgent ends with the flag that names an agent, for a recommendation. It is empty if the command has no such flag.
 	WithAgent string
 
 	Context       string // NAME[:CLASS]; empty: HEXR_CONTEXT

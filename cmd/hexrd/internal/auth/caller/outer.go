@@ -3,6 +3,7 @@ package caller
 import (
 	"context"
 	"os"
+	"syscall"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -34,7 +35,12 @@ func (c Caller) inDevRun() bool {
 // FindOuter returns the value of c.Outer. It refuses a command that would use the outer run's agent in another project's directory.
 // It reports no other failure: the command's own calls report an unusable identity.
 func (cfg Config) FindOuter(ctx context.Context, c Caller) (devproject.Outer, error) {
-	if !c.inDevRun() || !cfg.leavesAgentOpen() {
+	switch {
+	case !cfg.leavesAgentOpen():
+		return devproject.Outer{}, nil
+	case devproject.InSandbox():
+		return devproject.Outer{}, c.checkSandbox(ctx)
+	case !c.inDevRun():
 		return devproject.Outer{}, nil
 	}
 	w, err := LoadWorkplace()
@@ -56,6 +62,25 @@ func (cfg Config) FindOuter(ctx context.Context, c Caller) (devproject.Outer, er
 	outer := w.Projects.Outer(agent, w.Dir)
 	outer.Fresh, _, _ = w.DefaultAgent(ctx, nil) // without projects, it calls no cluster, and cannot fail
 	return outer, nil
+}
+
+// checkSandbox refuses a command in the directory of another project than the sandbox's, whose agent it cannot get.
+func (c Caller) checkSandbox(ctx context.Context) error {
+	var w Workplace
+	w.Dir, _ = syscall.Getwd()
+	if w.Projects, _ = devproject.Load(devproject.SandboxLink); len(w.Projects) == 0 {
+		return nil
+	}
+	held, _ := c.Identities(ctx) // the command's own calls report an unusable identity
+	if len(held) == 0 {
+		return nil
+	}
+	agent := AgentOf(held[0].String())
+	if dir, own := w.OtherProject(agent); dir != "" && dir != os.Getenv(RunProjectEnv) {
+		return exit.Usagef("this directory belongs to %s, but the sandbox has only the agent %s. Run the command outside the sandbox, "+
+			"or in the sandbox's own project", own, agent)
+	}
+	return nil
 }
 
 // notInDev is the error for a command that names an identity of the dev cluster, and calls another cluster.

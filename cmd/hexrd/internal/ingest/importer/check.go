@@ -38,9 +38,18 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 // findKnownKeys fills in ReadableKeys. An agent cannot hide a key, so it has nothing to choose.
 func (p *Plan) findKnownKeys(found survey) {
 	for _, e := range p.Pending() {
-		isNew := !isLive(found.own[e.Path]) && cmp.Or(e.binding, found.inherited(e.Path)) == nil
-		if isNew && found.process == "" && visibility.Judge(p.Variable(e)).Preset.Name != "" {
-			p.ReadableKeys = append(p.ReadableKeys, e)
+		if found.process != "" || isLive(found.own[e.Path]) || cmp.Or(e.binding, found.inherited(e.Path)) != nil {
+			continue
+		}
+		parts := []Entry{*e}
+		if e.object {
+			parts = e.flatten(true)
+		}
+		for _, part := range parts {
+			if v := p.Variable(&part); visibility.KnownService(v).Name != "" {
+				v.Name = part.Path
+				p.ReadableKeys, p.HasKeyInField = append(p.ReadableKeys, v), p.HasKeyInField || e.object
+			}
 		}
 	}
 }
@@ -73,6 +82,8 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 			e.Unchanged, e.Stored = true, &hexrv1.PutResponse{Path: e.Path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
 		case e.isEmpty() && !p.isServerOfKey(e) && slices.ContainsFunc(found.all[e.Path], hasValue):
 			e.Skipped = emptySkipped
+		case e.hasEmptyField() && slices.ContainsFunc(found.all[e.Path], hasValue): // skipping it would silently keep an old password
+			e.Err = errors.New("one of its fields is empty, and could replace a stored value. Remove that field from the source, or import with --split")
 		case found.wouldLoseToSample(e):
 			e.Skipped = sampleSkipped
 		case visibility.IsWord(string(e.Value)) && e.binding == nil && targets.IsHTTPKey(found.inherited(e.Path)):
@@ -161,7 +172,7 @@ func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error
 	return found, nil
 }
 
-const emptySkipped = "it, or one of its fields, is empty, and an empty value never replaces one. If you mean that, use `hexrd put --file /dev/null`"
+const emptySkipped = "it is empty, and an empty value never replaces one"
 
 // hasValue reports whether a secret has a value that a put could replace, destroy or shadow.
 func hasValue(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() }

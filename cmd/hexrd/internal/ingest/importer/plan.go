@@ -48,7 +48,8 @@ type Config struct {
 type Plan struct {
 	Entries []*Entry
 	// ReadableKeys are the new keys of known services that a provisioner would store readable. Check finds them.
-	ReadableKeys []*Entry
+	ReadableKeys  []visibility.Variable // named by their paths
+	HasKeyInField bool                  // one of them is a field, and has the path that Split would give it
 
 	cfg     Config
 	folders map[string]map[string]string // the values that may be settings, by folder and name

@@ -111,14 +111,17 @@ func (e *Entry) HasSample(setting bool) bool {
 	return dotenv.IsSampleFor(setting, string(e.Value))
 }
 
-// isEmpty reports whether the value is blank, or a field that holds a credential. Other fields may be empty on purpose.
+// hasEmptyField reports whether one of the entry's fields is null or blank.
+func (e *Entry) hasEmptyField() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(e.Fields)), func(field any) bool {
+		text, isText := field.(string)
+		return field == nil || isText && strings.TrimSpace(text) == ""
+	})
+}
+
+// isEmpty reports whether the entry's only value is blank.
 func (e *Entry) isEmpty() bool {
-	for name, field := range e.Fields {
-		if text, isText := field.(string); (field == nil || isText && strings.TrimSpace(text) == "") && (len(e.Fields) == 1 || visibility.HasSecretName(name)) {
-			return true
-		}
-	}
-	return len(bytes.TrimSpace(e.Value)) == 0
+	return len(e.Fields) == 1 && e.hasEmptyField() || len(bytes.TrimSpace(e.Value)) == 0
 }
 
 // unresolved names the other tool whose reference or ciphertext is the value, or one of its fields.

@@ -3,6 +3,7 @@ package visibility
 import (
 	"cmp"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -111,6 +112,17 @@ func Judge(v Variable) Verdict {
 		verdict.Reason = "too short for `hexrd hide`; name its target in a `# hexrd:` comment"
 	}
 	return verdict
+}
+
+// KnownService returns the service whose key a secret probably is, in any folder. Its Name is empty if there is none.
+// It is less strict than Judge, so it is only good for asking the user.
+func KnownService(v Variable) presets.Service {
+	v.Name = path.Base(v.Name)
+	verdict := Judge(v)
+	if issuer, prefixed := presets.Issuer(v.Value); verdict.Preset.Name == "" && verdict.Kind == Key && prefixed {
+		return issuer
+	}
+	return verdict.Preset
 }
 
 // IsSendable predicts whether a node accepts a value for brokers.

@@ -89,6 +89,7 @@ func TestCallsThatTheBrokerWouldChange(t *testing.T) {
 
 		"signed form":            {method: "POST", requests: plain + then + form + "file=" + large + "&signature=0a1b", says: "the signature signature, which may"},
 		"signed upload":          {method: "POST", requests: plain + then + upload(`"file"; filename="a"`, `"signature"`), says: "the signature signature, which may"},
+		"nested signature":       {method: "POST", requests: plain + then + upload(`"params[signature]"`), says: "which may"},
 		"unsigned upload":        {method: "POST", requests: plain + then + upload(`"signature"; filename="a.png"`, `"design"`), flags: toA},
 		"unsigned form":          {method: "POST", requests: plain + then + form + "sig=&url=%2F%3Fa%26sig%3D0a1b", flags: toA},
 		"signature of a thought": {method: "POST", requests: plain + "\n\n" + `{"signature": "0a1b", "url": "/?a&sig=0a1b"}`, flags: toA},

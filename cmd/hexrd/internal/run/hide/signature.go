@@ -18,7 +18,7 @@ import (
 // maxFormField is how much of a form's field the search for signatures reads.
 const maxFormField = 4 << 10
 
-var signatureName = regexp.MustCompile(`(?i)(^|[_-])(sig|sign|signature|hmac)$`)
+var signatureName = regexp.MustCompile(`(?i:(^|[_[-])(sig|sign|signature|hmac)]?)$|[a-z]Signature$`)
 
 // noteSignature needs the lock.
 func (o *observer) noteSignature(service string, fields ...field) {

@@ -91,18 +91,22 @@ func (a *Access) setsGateway(s presets.Service) bool {
 
 // namedRegions returns the server variables that name a region in any of their places. A region wins over the global host.
 func (a *Access) namedRegions(service presets.Service, files map[string]dotenv.Variable) (named []server, _ error) {
+	var all []server
 	for _, name := range service.ServerVariables() {
-		found := a.valuesOf(service, name, files[name])
-		if len(found) > 0 && service.IsGateway(found[0].value) {
-			continue
+		if found := a.valuesOf(service, name, files[name]); len(found) > 0 && !service.IsGateway(found[0].value) {
+			all = append(all, slices.DeleteFunc(found, func(s server) bool { return s.region == "" })...)
 		}
-		found = slices.DeleteFunc(found, func(s server) bool { return s.region == "" })
-		for _, other := range found {
-			if other.region != found[0].region {
-				return nil, errTwoRegions(found[0], other)
-			}
+	}
+	if own := slices.DeleteFunc(slices.Clone(all), func(s server) bool { return s.where == inOuterRun }); len(own) > 0 {
+		all = own // the outer run may belong to another project
+	}
+	for _, s := range all {
+		switch last := len(named) - 1; {
+		case last < 0 || named[last].variable != s.variable:
+			named = append(named, s)
+		case named[last].region != s.region:
+			return nil, errTwoRegions(named[last], s)
 		}
-		named = append(named, found[:min(len(found), 1)]...)
 	}
 	return named, nil
 }
@@ -111,8 +115,10 @@ func (a *Access) namedRegions(service presets.Service, files map[string]dotenv.V
 // would have without hexrd, and an outer run's region. As for a loader, the shell's value hides a file's.
 func (a *Access) valuesOf(service presets.Service, name string, file dotenv.Variable) []server {
 	set, own := newServer(service, name, a.plain.Vars[name], inStore), newServer(service, name, file.Value, file.At.File)
-	if set.value == own.value {
-		set.where = own.where
+	for _, v := range a.cfg.Dotenv.Variables() {
+		if v.Name == name && v.Value == set.value {
+			set.where = v.At.File
+		}
 	}
 	var outer server
 	switch shell := a.cfg.Shell.Get(name); {
