@@ -110,7 +110,8 @@ addresses, in which case each gets a key file in its directory.
 ` + unsealkind.Choices + `
 
 --from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.
-Each keeps its lifetime. One that ends with the old CA gets at least the default of "hexrd cert issue".
+Each keeps its lifetime. One that ends with the old CA gets at least the default of "hexrd cert issue",
+or a year if it is an auditor's that had no more.
 ` + replaceCASteps,
 		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann --unseal tpm:
   hexrd cert init test.example --nodes n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 --operator ann

@@ -79,11 +79,12 @@ func TestANewCARestoresDefaultLifetimes(t *testing.T) {
 		}
 		time.Sleep(345 * oneDay)
 		runCert(t, old, "renew n2 b --new-key --no-ssh", 0)
+		runCert(t, old, "issue /hexr/auditor/al --ttl 365d", 0)
 		runCert(t, old, "issue acme/bot", 0)
 		expectDaysLeft(t, old, map[string]int{"n2": 195, "late": 195, "b": 195, "acme-long": 195, "acme-bot": 195})
 
 		runCert(t, dir, "init --from "+old, 0)
-		expectDaysLeft(t, dir, map[string]int{"n1": 3650, "n2": 3650, "late": 3650, "ann": 3650, "b": 3650, "acme-long": 540, "ben": 540, "acme-bot": 365})
+		expectDaysLeft(t, dir, map[string]int{"n1": 3650, "n2": 3650, "late": 3650, "ann": 3650, "b": 3650, "acme-long": 540, "ben": 540, "acme-bot": 365, "al": 365})
 	})
 }
 

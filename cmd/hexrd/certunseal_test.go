@@ -49,6 +49,7 @@ func TestCertIssuePassesOnTheUnsealers(t *testing.T) {
 	for name, c := range map[string]struct{ n1, n2, flags, want string }{
 		"all use a KMS":           {kms, kms, "", "awskms:ARN"},
 		"one uses a KMS":          {"", kms, "", "awskms:ARN"},
+		"they disagree":           {kms, "unseal: awskms:NEW", "", ""},
 		"a list on two lines":     {"unseal:\n- 'tpm:'\n- gcpkms:K", "", "", "tpm:,gcpkms:K"},
 		"a KMS and a key file":    {"unseal: file:/k,awskms:ARN", "", "", "awskms:ARN"},
 		"all use key files":       {"", "unseal: file:/k", "", ""},

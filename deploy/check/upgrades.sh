@@ -31,6 +31,21 @@ keeps --set example=true
 keeps --set backup.separate=true
 keeps -f values/cloud.yaml
 
+# A KMS key in extraEnv stays the only unsealer.
+install --set-json 'extraEnv.node=[{"name": "HEXRD_UNSEAL", "value": "awskms:ARN"}]'
+before=$(specs)
+upgrade --reuse-values >/dev/null
+[ "$(specs)" = "$before" ] || die "the upgrade changed the unsealer in extraEnv"
+uninstall
+
+# Without the StatefulSet, nothing shows that the nodes have key files.
+install
+kubectl delete statefulset hexrd --namespace upgrades >/dev/null
+! refusal=$(upgrade --reuse-values 2>&1) || die "the upgrade has chosen a key file"
+grep -q '^  unseal ' <<<"$refusal" || die "$refusal"
+upgrade --reuse-values --set unseal=file:/etc/hexrd/wrapper.key >/dev/null
+uninstall
+
 # An upgrade that forgets the values would switch to a key file and a volume, and stop the archiver.
 install -f values/cloud.yaml --set stray=1
 before=$(specs)

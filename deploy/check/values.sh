@@ -29,6 +29,7 @@ refused unseal= '^  unseal +awskms'
 refused unseal=none '^  unseal +awskms'
 refused backup.to= '^  backup.to +a bucket'
 refused backup.to=/tmp/ '^  backup.to +a bucket'
+refused archive=file:/tmp 'another volume at /tmp'
 refused archive= '^  archive +a bucket'
 ! output=$(helm template hexrd ../helm/hexrd 2>&1) || die "the chart has defaults"
 helm template hexrd ../helm/hexrd --set "$(sed -n 's/.*add --set //p' <<<"$output")" >/dev/null || die "the refusal's flag does not work"

@@ -9,6 +9,11 @@ file:/etc/hexrd/wrapper.key
 {{ .Values.unseal | default (include "hexrd.keyFile" .) }}
 {{- end }}
 
+{{- /* Not empty if extraEnv sets the nodes' unsealers, as it can from a Secret. */ -}}
+{{- define "hexrd.unsealIsInEnv" -}}
+{{ range dig "node" list (.Values.extraEnv | default dict) }}{{ if eq .name "HEXRD_UNSEAL" }}true{{ end }}{{ end }}
+{{- end }}
+
 {{- /* Where backups go. Empty if there are none. */ -}}
 {{- define "hexrd.backupTo" -}}
 {{ if ne (toString .Values.backup.to) "none" }}{{ .Values.backup.to | default "file:/backups/" }}{{ end }}

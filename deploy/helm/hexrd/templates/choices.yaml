@@ -2,16 +2,30 @@
 {{- $namespace := .Release.Namespace }}
 {{- $name := .Release.Name }}
 
-{{- /* An upgrade may leave a value empty, unless that would change what the release does. */ -}}
+{{- /* An upgrade may leave a value empty, if the release's objects show that this changes nothing. */ -}}
 {{- $required := dict "unseal" true "backup.to" true "archive" true }}
 {{- if .Release.IsUpgrade }}
 {{- $nodes := lookup "apps/v1" "StatefulSet" $namespace $name | dig "spec" dict | toJson }}
 {{- $operator := lookup "apps/v1" "Deployment" $namespace (print $name "-operator") }}
 {{- $backups := lookup "apps/v1" "Deployment" $namespace (print $name "-backup") | default $operator | dig "spec" dict }}
-{{- $usesKeyFile := or (not (contains "HEXRD_UNSEAL" $nodes)) (contains (include "hexrd.keyFile" . | quote) $nodes) }}
-{{- $usesVolume := or (not $backups) (contains (print $name "-backups" | quote) (toJson $backups)) }}
+{{- $namesNone := and (ne $nodes "{}") (not (contains "HEXRD_UNSEAL" $nodes)) }}
+{{- $usesKeyFile := or $namesNone (contains (include "hexrd.keyFile" . | quote) $nodes) }}
+{{- $usesVolume := contains (print $name "-backups" | quote) (toJson $backups) }}
 {{- $archiver := lookup "apps/v1" "Deployment" $namespace (print $name "-auditor") }}
 {{- $required = dict "unseal" (not $usesKeyFile) "backup.to" (not $usesVolume) "archive" (not (empty $archiver)) }}
+{{- end }}
+
+{{- if include "hexrd.unsealIsInEnv" . }}
+{{- if .Values.unseal }}
+{{- fail "unseal: extraEnv.node sets HEXRD_UNSEAL too, so remove one of them" }}
+{{- end }}
+{{- $_ := set $required "unseal" false }}
+{{- end }}
+
+{{- range $key, $place := dict "backup.to" .Values.backup.to "archive" .Values.archive }}
+{{- if regexMatch "^file:/+tmp/*$" (toString $place) }}
+{{- fail (printf "%s: the pod has another volume at /tmp, so choose another directory" $key) }}
+{{- end }}
 {{- end }}
 
 {{- $place := "^(none$|(s3|gs|azblob)://.|file:/.)" }}
@@ -34,7 +48,7 @@
 {{- if $missing }}
 {{- $advice := print "For a trial, or to keep the defaults of a release from 0.10.0 or earlier, add --set " (join "," $formerDefaults) }}
 {{- if .Release.IsUpgrade }}
-{{- $advice = "To keep the values that the release has now, add --reuse-values" }}
+{{- $advice = "Set them with --set. To keep values that you gave this release earlier, add --reuse-values" }}
 {{- end }}
 {{- fail (printf "set these values, which have no safe default:\n%s\n%s" (join "\n" $missing) $advice) }}
 {{- end }}

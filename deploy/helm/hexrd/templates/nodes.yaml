@@ -47,7 +47,9 @@ spec:
         - {name: HEXRD_ADVERTISE, value: "$(POD).{{ .Release.Namespace }}.svc:7443"}
         - {name: HEXRD_TOKEN_FILE, value: /run/tokens/$(POD)}
         {{- include "hexrd.env" (list . "node") | nindent 8 }}
+        {{- if not (include "hexrd.unsealIsInEnv" .) }}
         - {name: HEXRD_UNSEAL, value: {{ include "hexrd.unseal" . | quote }}}
+        {{- end }}
         {{- with (.Values.metrics).port }}
         - {name: HEXRD_METRICS_BIND, value: ":{{ . }}"}
         {{- end }}

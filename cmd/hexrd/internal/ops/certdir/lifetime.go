@@ -61,8 +61,12 @@ func lifetime(cert *x509.Certificate) time.Duration {
 // successorLifetime returns the lifetime that c gets from the next CA. That is its own, unless the issuer's expiry cut it below the
 // default. For example, a node that joined in the CA's eighth year has only two years, and gets ten.
 func (c Certificate) successorLifetime(issuer *x509.Certificate) time.Duration {
-	if c.leaf.NotAfter.Equal(issuer.NotAfter) {
-		return max(lifetime(c.leaf), defaultTTL(c.caller))
+	life := lifetime(c.leaf)
+	switch {
+	case !c.leaf.NotAfter.Equal(issuer.NotAfter):
+		return life
+	case c.caller.Class == fsm.ClassAuditor && life <= year: // it may be a person's, who was meant to get a year
+		return year
 	}
-	return lifetime(c.leaf)
+	return max(life, defaultTTL(c.caller))
 }

@@ -37,11 +37,16 @@ func SetUnsealers(nodes []Request, names Unsealers) error {
 	return nil
 }
 
-// InheritUnsealers gives a further node the KMS keys and the TPM of the first node in the directory that has any. It never passes on
+// InheritUnsealers gives a further node the KMS keys and the TPM of the directory's nodes, unless those disagree. It never passes on
 // a key file, which somebody must choose for each node.
 func (ca *CA) InheritUnsealers(r *Request) {
 	for _, peer := range holding(ca.dir, configFile) {
-		if r.unseal = slices.DeleteFunc(unsealersIn(filepath.Join(ca.dir, peer, configFile)), unsealkind.IsKeyFile); len(r.unseal) > 0 {
+		names := slices.DeleteFunc(unsealersIn(filepath.Join(ca.dir, peer, configFile)), unsealkind.IsKeyFile)
+		switch {
+		case len(r.unseal) == 0:
+			r.unseal = names
+		case len(names) > 0 && !slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(r.unseal))):
+			r.unseal = nil
 			return
 		}
 	}
