@@ -128,7 +128,7 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 	if err := r.plan.Connect(ctx, front.Endpoints, cluster, project); err != nil {
 		return err
 	}
-	if err := devproject.OfferToSandbox(ctx, front.Endpoints.Dir, r.place.Projects, r.plan.Project); err != nil {
+	if err := devproject.OfferToSandbox(ctx, front.Dir, r.place.Projects, r.plan.Project); err != nil {
 		return err
 	}
 	if err := r.plan.Seed(ctx, program.Name(r.Command)); err != nil {
