@@ -52,7 +52,9 @@ func checkScope(cmd *cobra.Command, path string) error {
 	if len(advice) == 0 {
 		return nil
 	}
-	if found.isShared() || cmd.Name() == "put" || cmd.Name() == "connect" { // the others need a secret that exists
+	creates := cmd.Name() == "put" || cmd.Name() == "connect" // the others need a secret that exists
+	isCallers := func(s *hexrv1.SecretInfo) bool { return s.GetScope() == found.role }
+	if creates && !slices.ContainsFunc(found.meant(), isCallers) { // a node refuses a role's put that its own secret would shadow
 		advice = append(advice, fmt.Sprintf("For one that the roles of %s share, run `%s --agent %[1]s`", found.agent, commandLine(cmd)))
 	}
 	return exit.Usagef("%s is in another scope than this command would change, so nothing was changed. %s", path, strings.Join(advice, ". "))

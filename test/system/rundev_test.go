@@ -191,7 +191,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; " + store + ".env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", store + ".env env", "\nA=2\n"},
-		{"undone", "echo A= >.env; " + store + ".env true", "A is now empty"},
+		{"undone", "echo A= >.env; " + store + ".env env", "\nA=2\n"},
 		{"own", "cp $XDG_STATE_HOME/hexrd-dev/ca.pem own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'diff own.pem $REQUESTS_CA_BUNDLE' | cut -c1 | uniq | tail -n +2 | xargs echo changes:", "changes: >\n"},
 		{"own", "HTTPS_PROXY=socks4://corp $0 run --proxy true", "connecting without your proxy"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},

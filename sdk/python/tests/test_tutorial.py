@@ -138,7 +138,7 @@ def test_only_a_provisioner_withdraws_a_key(tmp_path_factory: pytest.TempPathFac
 
     with open_laptop(tmp_path_factory.mktemp("home")) as laptop:
         laptop.sh("mkdir shop; cd shop; echo PORT=80 > .env; hexrd run --import .env -- true")
-        laptop.put("blog/*", "OPENAI_API_KEY", KEY)
+        laptop.put("blog/*", "OPENAI_API_KEY", KEY, "--broker none")
         for change in ("put", "delete", "destroy --all"):
             laptop.sh(f"echo other | {as_blog} {change} OPENAI_API_KEY", denied)
         assert "is shadowed" in laptop.sh(f"echo other | {as_blog} put OPENAI_API_KEY --scope main", not_allowed).stderr
