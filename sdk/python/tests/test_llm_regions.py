@@ -42,7 +42,7 @@ def ask(laptop: Laptop, file: str, setup: str, arguments: str) -> Any:
     (project / "agent.py").write_text(PROGRAM)
     laptop.headers.clear()
     tls, authority = certified(project / "tls", HOSTS)
-    with provider(tls) as direct:  # it stands in for the hosts that are reached without the broker
+    with provider(tls) as direct:  # a fake for the hosts that are reached without the broker
         run = f"HTTPS_PROXY={direct.url} SSL_CERT_FILE={authority} hexrd run -- python agent.py {arguments}"
         laptop.sh(f"cd {project}; {setup}; echo sk-readable | hexrd put READABLE; {run}")
     (headers,) = [*laptop.headers, *(request.headers for request in direct.requests)]

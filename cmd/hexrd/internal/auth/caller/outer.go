@@ -47,11 +47,10 @@ func (cfg Config) FindOuter(ctx context.Context, c Caller) (devproject.Outer, er
 	if err != nil {
 		return devproject.Outer{}, nil
 	}
-	held, err := c.Identities(ctx)
-	if err != nil {
+	agent, usable := c.heldAgent(ctx)
+	if !usable {
 		return devproject.Outer{}, nil
 	}
-	agent := AgentOf(held[0].String())
 	if dir, own := w.OtherProject(agent); dir != "" && dir != os.Getenv(RunProjectEnv) {
 		if err := w.CheckLinked(agent); err != nil {
 			return devproject.Outer{}, err
@@ -71,11 +70,10 @@ func (c Caller) checkSandbox(ctx context.Context) error {
 	if w.Projects, _ = devproject.Load(devproject.SandboxLink); len(w.Projects) == 0 {
 		return nil
 	}
-	held, _ := c.Identities(ctx) // the command's own calls report an unusable identity
-	if len(held) == 0 {
+	agent, usable := c.heldAgent(ctx)
+	if !usable {
 		return nil
 	}
-	agent := AgentOf(held[0].String())
 	if dir, own := w.OtherProject(agent); dir != "" && dir != os.Getenv(RunProjectEnv) {
 		return exit.Usagef("this directory belongs to %s, but the sandbox has only the agent %s. Run the command outside the sandbox, "+
 			"or in the sandbox's own project", own, agent)
@@ -107,7 +105,8 @@ func (cfg Config) configured(ctx context.Context, c Caller) (_ Caller, err error
 		return c, err
 	case c.DevDir == "":
 		return c, cfg.notInDev()
-	case c.holds(ctx, agent):
+	}
+	if held, _ := c.heldAgent(ctx); held == agent {
 		return c, nil
 	}
 	control, err := cfg.FindOrStart(ctx, DevDir())
@@ -117,8 +116,11 @@ func (cfg Config) configured(ctx context.Context, c Caller) (_ Caller, err error
 	return InDev(ctx, control, cfg.Flags, projectCall{agent: agent, Secret: cfg.Secret}.reader())
 }
 
-// holds reports whether the caller's first identity belongs to an agent.
-func (c Caller) holds(ctx context.Context, agent string) bool {
+// heldAgent returns the agent of the caller's first identity. The command's own calls report an identity that is not usable.
+func (c Caller) heldAgent(ctx context.Context) (agent string, usable bool) {
 	held, err := c.Identities(ctx)
-	return err == nil && AgentOf(held[0].String()) == agent
+	if err != nil {
+		return "", false
+	}
+	return AgentOf(held[0].String()), true
 }
