@@ -4,11 +4,12 @@ import (
 	"context"
 	"net"
 	"os/exec"
+	"runtime"
 	"sync"
 	"testing"
 )
 
-// No address is given twice, nor one that somebody listens on. That holds while the program starts other processes.
+// No address is given twice, and each can be listened on at once. That holds while the program starts other processes.
 func TestPorts(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var starter sync.WaitGroup
@@ -30,11 +31,31 @@ func TestPorts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { _ = l.Close() }()
-		behind := &Ports{}
-		behind.next.Store(p.next.Load() - 1)
-		if other, err := behind.Free(t.Context()); err != nil || other == addr {
-			t.Fatal(other, err)
-		}
+		_ = l.Close()
 	}
+}
+
+func TestPortsOfOthersAreSkipped(t *testing.T) {
+	first := NewPorts()
+	down, err := first.Free(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	second := &Ports{next: first.next - 1}
+	running, err := second.Free(t.Context())
+	if err != nil || running == down {
+		t.Fatalf("got %s, %v while a node at %s is down", running, err, down)
+	}
+
+	l, err := net.Listen("tcp", running)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	_ = second.claims[0].Close()
+	third := &Ports{next: first.next - 1}
+	if got, err := third.Free(t.Context()); err != nil || got == down || got == running {
+		t.Errorf("got %s, %v while %s is claimed and %s has a listener", got, err, down, running)
+	}
+	runtime.KeepAlive(first)
 }
