@@ -85,6 +85,8 @@ type Peer struct {
 	Kind     string // x509, jwt or vault
 	NotAfter time.Time
 	Addr     string
+	// UserAgent is what the client calls itself. It decides only which reason a shed call gets.
+	UserAgent string
 	// IssuedAt is when the credential was issued, or the one that it derives from. It is zero if that is unknown.
 	IssuedAt time.Time
 	// Presented says that the connection has a certificate, verified or not.

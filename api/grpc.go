@@ -36,8 +36,16 @@ const (
 
 // grpcTransport passes calls over gRPC to the dispatcher.
 type grpcTransport struct {
-	calls *dispatcher
-	peer  func(context.Context) Peer
+	calls          *dispatcher
+	connectionPeer func(context.Context) Peer
+}
+
+func (t *grpcTransport) peer(ctx context.Context) Peer {
+	p := t.connectionPeer(ctx)
+	if names := grpcmetadata.ValueFromIncomingContext(ctx, "user-agent"); len(names) > 0 {
+		p.UserAgent = names[0]
+	}
+	return p
 }
 
 func (t *grpcTransport) options() []grpc.ServerOption {

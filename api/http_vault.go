@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -35,6 +36,7 @@ type vaultExchange struct {
 	t       *httpTransport
 	peer    Peer
 	md      metadata
+	method  string // for the limits and the metrics, once the caller is known
 	invoked bool
 	last    *call // or nil
 }
@@ -46,7 +48,7 @@ func (t *httpTransport) serveVault(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !x.invoked { // the dispatcher counts the others
-		t.calls.metrics.answered(httpMetric, err, 0)
+		t.calls.metrics.answered(cmp.Or(x.method, httpMetric), err, 0)
 	}
 	writeVaultError(w, err)
 }
@@ -74,7 +76,11 @@ func (x *vaultExchange) serve(w http.ResponseWriter, r *http.Request) (err error
 		closeAfterAnswer(w)
 		return replica.refuseIdentity(err)
 	}
-	if x.md.permit, err = x.t.begin(w, r, x.peer, hexrv1.Vault_Get_FullMethodName); err != nil { // for the limits, all routes are alike
+	x.method = hexrv1.Vault_Get_FullMethodName // the route is not known before the request is parsed
+	if r.Method == http.MethodPut || r.Method == http.MethodPost || r.Method == http.MethodPatch {
+		x.method = hexrv1.Vault_Put_FullMethodName
+	}
+	if x.md.permit, err = x.t.begin(w, r, x.peer, x.method); err != nil {
 		return err
 	}
 	defer x.md.permit.Release()

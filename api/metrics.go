@@ -1,11 +1,12 @@
 package api
 
 import (
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/overload"
 )
 
 // metrics count calls by method and answer. No label holds a path, a scope or an
@@ -35,12 +36,13 @@ func newMetrics(r *prometheus.Registry, methods map[string]*method) *metrics {
 const answeredOK = "OK"
 
 func (m *metrics) answered(method string, err error, took time.Duration) (answer string) {
-	answer = answeredOK
-	if err != nil {
+	switch {
+	case err == nil:
+		answer = answeredOK
+	case errors.Is(err, overload.ErrShed): // also where an older client gets another reason
+		answer = overload.ErrShed.Reason
+	default:
 		answer = refusalOf(err).Reason
-	}
-	if err != nil && isShed(err) { // its own reason would make HexrdCallersThrottled blame the callers
-		answer = refusal.Overloaded.Reason
 	}
 	m.calls.WithLabelValues(method, answer).Inc()
 	m.seconds.WithLabelValues(method).Observe(took.Seconds())

@@ -11,38 +11,50 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
-const nodeIsOverloaded = "this node is overloaded"
+// plainGRPC is a connection to the first node, of a client that does not name itself.
+func (l *limited) plainGRPC(id string) *grpc.ClientConn {
+	l.t.Helper()
+	conn, err := grpc.NewClient(l.Addr(), grpc.WithTransportCredentials(credentials.NewTLS(l.TLS(id, "h2"))))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	l.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
 
-// fallBehind gives the tenant acme more and more calls that never send their request, until the node sheds. That backlog does not
-// depend on the machine's speed. It ends with ctx.
+// hold begins a call that never sends its request, and so stays in flight until ctx ends.
+func (l *limited) hold(ctx context.Context, conn *grpc.ClientConn, method string) {
+	l.t.Helper()
+	if _, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, method); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// fallBehind holds more and more calls of the tenant acme at the first node, until that sheds. This backlog does not depend on the
+// machine's speed. It ends with ctx.
 func (l *limited) fallBehind(ctx context.Context) {
 	l.t.Helper()
 	var conns []*grpc.ClientConn
 	for i := range 16 {
-		identity := credentials.NewTLS(l.TLS(fmt.Sprint("/agent/acme/busy/r", i), "h2"))
-		conn, err := grpc.NewClient(l.Addr(), grpc.WithTransportCredentials(identity))
-		if err != nil {
-			l.t.Fatal(err)
-		}
-		l.t.Cleanup(func() { _ = conn.Close() })
-		conns = append(conns, conn)
+		conns = append(conns, l.plainGRPC(fmt.Sprint("/agent/acme/busy/r", i)))
 	}
 	pace := time.NewTicker(100 * time.Millisecond) // the first 600 are more than even an idle caller may add to
 	defer pace.Stop()
 	for begun := 0; begun < 200*len(conns); <-pace.C { // each stays within its own limits
 		for end := max(600, begun+20); begun < end; begun++ {
-			if _, err := conns[begun%len(conns)].NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, hexrv1.Vault_Get_FullMethodName); err != nil {
-				l.t.Fatal(err)
-			}
+			l.hold(ctx, conns[begun%len(conns)], hexrv1.Vault_Get_FullMethodName)
 		}
-		if _, answer := l.try(bot, "GET", "/v1/secrets/k", nil); strings.Contains(answer.Error.Message, nodeIsOverloaded) {
+		if _, answer := l.try(bot, "GET", "/v1/secrets/k", nil); answer.Error.Reason == "SHEDDING" {
 			return
 		}
 	}
@@ -69,11 +81,10 @@ func TestOverloadedNodeSheds(t *testing.T) {
 	_, batchErr := busy.BatchGet(t.Context(), []string{"k"}, "")
 	_, putErr := writer.Put(t.Context(), "new", []byte("v"), client.PutOptions{Scope: "agent/acme/bot"})
 	for _, err := range []error{getErr, batchErr, putErr} {
-		if !errors.Is(err, client.ErrThrottled) || !strings.Contains(err.Error(), nodeIsOverloaded) {
-			t.Errorf("the busy tenant got: %v", err)
-		}
+		l.grpc(err, true, codes.ResourceExhausted, "SHEDDING")
 	}
-	l.refuse(http.StatusTooManyRequests, "TOO_MANY_IN_FLIGHT", nodeIsOverloaded, bot, "GET", "/v1/secrets/k", nil)
+	l.refuse(http.StatusTooManyRequests, "SHEDDING", "this node is overloaded", bot, "GET", "/v1/secrets/k", nil)
+	l.shedsOlderClients()
 	l.pass(bot, "GET", "/v1/whoami", nil)
 	if _, err := busy.Status(t.Context()); err != nil {
 		t.Errorf("the busy tenant's status: %v", err)
@@ -83,8 +94,8 @@ func TestOverloadedNodeSheds(t *testing.T) {
 		t.Errorf("the operator's status: %v, %v", status, err)
 	}
 	_, metrics := l.raw(scraper, "GET", "/metrics", nil)
-	if text := string(metrics); !strings.Contains(text, `answer="OVERLOADED"`) || strings.Contains(text, "TOO_MANY_IN_FLIGHT") {
-		t.Error("the metrics do not count the refusals as OVERLOADED")
+	if text := string(metrics); !strings.Contains(text, `answer="SHEDDING"`) || strings.Contains(text, "TOO_MANY_IN_FLIGHT") {
+		t.Error("the metrics do not count the refusals as SHEDDING")
 	}
 
 	endBacklog()
@@ -111,6 +122,80 @@ func TestOverloadedNodeSheds(t *testing.T) {
 	}
 }
 
+// shedsOlderClients calls as the clients of 0.10.0 do. They must get the reason after which they retry.
+func (l *limited) shedsOlderClients() {
+	l.t.Helper()
+	const want = "TOO_MANY_IN_FLIGHT"
+	get := &hexrv1.GetRequest{Path: "k"}
+	if got := l.session(bot).ask(hexrv1.Vault_Get_FullMethodName, get, &hexrv1.GetResponse{}); got != want {
+		l.t.Errorf("an older session got %s", got)
+	}
+	_, err := hexrv1.NewVaultClient(l.plainGRPC(bot)).Get(l.t.Context(), get)
+	if got := fmt.Sprint(status.Convert(err).Details()); !strings.Contains(got, want) {
+		l.t.Errorf("an older gRPC client got %s", got)
+	}
+	vaultCallerOf(l.t, l.Cluster, bot).withHeader("User-Agent", "hexrd-python/0.10.0").want("GET secrets/k", http.StatusTooManyRequests, want)
+}
+
+func TestClientsLeaveASheddingNode(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	l := newLimited(t)
+	l.pass(bot, "PUT", "/v1/secrets/k", ofSize(1))
+	l.Join("n2")
+	var clients []*client.Client
+	for range 16 { // each begins at a random node
+		clients = append(clients, l.Dial(bot, client.Config{Addrs: l.Addresses()}))
+	}
+	l.fallBehind(t.Context())
+	for _, c := range clients {
+		if _, err := c.Get(t.Context(), "k"); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestBrokersQuietAgentIsNotShed: the broker always has calls in flight, but each use is judged by its agent.
+func TestBrokersQuietAgentIsNotShed(t *testing.T) {
+	t.Parallel()
+	const busyPath = "/agent/acme/bot/busy"
+	l := newLimited(t)
+	l.putOpenAI(realKey, openAI)
+	broker := l.Client(brokerPath)
+	useFor := func(agent string) error {
+		_, err := broker.Use(t.Context(), completion(agentToken(t, l.Authority, agent, audienceOf(brokerPath))))
+		return err
+	}
+	l.hold(t.Context(), l.plainGRPC(brokerPath), hexrv1.Vault_Use_FullMethodName)
+	l.hold(t.Context(), l.plainGRPC(busyPath), hexrv1.Vault_Get_FullMethodName)
+
+	// The backlog must stay below twice the tenant's share, which is 512. A stalled node may miss its growth, so it begins again.
+	conns := []*grpc.ClientConn{l.plainGRPC("/agent/acme/other/a"), l.plainGRPC("/agent/acme/other/b")}
+	pace := time.Tick(100 * time.Millisecond)
+	testcluster.Until(t, "the node to shed", func() bool {
+		backlog, endBacklog := context.WithCancel(t.Context())
+		t.Cleanup(endBacklog)
+		for held := 0; held < 500; <-pace {
+			for end := max(260, held+5); held < end; held++ {
+				l.hold(backlog, conns[held%2], hexrv1.Vault_Get_FullMethodName)
+			}
+			if useFor(busyPath) != nil {
+				return true
+			}
+		}
+		endBacklog()
+		return false
+	})
+	for range 10 {
+		refused(t, "the busy agent", useFor(busyPath), "SHEDDING")
+		if err := useFor(botPath); err != nil {
+			t.Errorf("the quiet agent: %v", err)
+		}
+	}
+	_, err := l.Client(busyPath).Use(t.Context(), completion("made up"))
+	refused(t, "a busy agent that calls as a broker would", err, "SHEDDING")
+}
+
 // TestLostQuorumIsNoOverload: callers must learn that there is no leader, so that they try other nodes. Their number keeps growing,
 // and they also make calls that need no leader.
 func TestLostQuorumIsNoOverload(t *testing.T) {
@@ -133,7 +218,7 @@ func TestLostQuorumIsNoOverload(t *testing.T) {
 	for begun := 0; begun < 1000; <-pace.C {
 		for end := max(256, begun+12); begun < end; begun++ {
 			callers.Go(func() {
-				if _, err := agent.Get(ctx, "k"); err != nil && strings.Contains(err.Error(), nodeIsOverloaded) {
+				if _, err := agent.Get(ctx, "k"); errors.Is(err, client.ErrThrottled) {
 					t.Error(err)
 				}
 			})

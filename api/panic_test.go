@@ -37,7 +37,7 @@ func TestPanics(t *testing.T) {
 	var log bytes.Buffer
 	peer := Peer{ID: "spiffe://hexr.cloud/agent/acme/" + canary + "/main", Kind: "x509", NotAfter: time.Now().Add(time.Hour)}
 	s := newServer(t, peer, bug{})
-	s.grpc.peer = func(context.Context) Peer { return peer } // which changes below
+	s.grpc.connectionPeer = func(context.Context) Peer { return peer } // which changes below
 	s.calls.afterPanic = func() {}
 	s.calls.log = slog.New(slog.NewTextHandler(&log, nil))
 	server, conn := serveGRPC(t, s)

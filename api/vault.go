@@ -8,6 +8,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/overload"
 )
 
 // vaultService reads and writes secrets.
@@ -17,6 +18,7 @@ type vaultService struct {
 	values                   values
 	tokens                   *brokerTokens
 	limits                   *ratelimit.Limiter
+	gate                     *overload.Gate // or nil
 	scans                    ratelimit.Scanner
 	stopping                 <-chan struct{}
 }

@@ -9,13 +9,13 @@ import (
 )
 
 // RenewBegin asks for the lease in the agent's name, as Use does for the value.
-func (v *vaultService) RenewBegin(ctx context.Context, req *hexrv1.RenewBeginRequest) (*hexrv1.RenewBeginResponse, error) {
+func (v *vaultService) RenewBegin(ctx context.Context, req *hexrv1.RenewBeginRequest) (_ *hexrv1.RenewBeginResponse, err error) {
 	broker := callOf(ctx)
 	agent, err := v.admitAgent(ctx, broker, req.GetAgentToken())
 	if err != nil {
 		return nil, err
 	}
-	defer agent.permit.Release()
+	defer releaseAgent(ctx, agent, &err)
 	path, scope, err := secretToRead(agent, req.GetPath(), req.GetScope())
 	if err != nil {
 		return nil, err

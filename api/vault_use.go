@@ -21,13 +21,13 @@ var errAgentToken = refusal.New(codes.Unauthenticated, "BAD_AGENT_TOKEN",
 
 // Use puts the use through the log in the agent's name, and opens the value that the log grants. Both the broker and the agent
 // must still be admitted at that point. The call counts against the agent's limits, so that one agent can't exhaust the broker's.
-func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1.UseResponse, error) {
+func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (_ *hexrv1.UseResponse, err error) {
 	broker := callOf(ctx)
 	agent, err := v.admitAgent(ctx, broker, req.GetAgentToken())
 	if err != nil {
 		return nil, err
 	}
-	defer agent.permit.Release()
+	defer releaseAgent(ctx, agent, &err)
 	agent.permit.ChargeBytes(proto.Size(req)) // as much as the broker has paid for it
 	path, scope, err := secretToRead(agent, req.GetPath(), req.GetScope())
 	if err != nil {
@@ -87,19 +87,24 @@ func (v *vaultService) openUse(agent *call, r *fsmpb.Result) (*hexrv1.UseRespons
 	return resp, nil
 }
 
-// admitAgent is agentBehind within the agent's own limits. The caller must release the returned call's permit.
+// admitAgent is agentBehind within the agent's own limits, and its turn at the gate. The caller must defer releaseAgent.
 func (v *vaultService) admitAgent(ctx context.Context, broker *call, token string) (*call, error) {
 	agent, err := v.agentBehind(ctx, broker, token)
 	if err != nil {
 		return nil, err
 	}
-	permit, pause, err := v.replica.admit(v.limits, agent.peer, nil) // the broker's call has passed the gate
+	permit, pause, err := v.replica.admit(v.limits, agent.peer, v.gate)
 	if err != nil {
 		sleep.For(ctx, pause)
 		return nil, err
 	}
 	agent.permit = permit
 	return agent, nil
+}
+
+func releaseAgent(ctx context.Context, agent *call, err *error) {
+	recordOutcome(ctx, agent, *err)
+	agent.permit.Release()
 }
 
 // CheckUse says from this node's state whether the agent's requests may go on. Without a leader the node
@@ -139,7 +144,8 @@ func (v *vaultService) agentBehind(ctx context.Context, broker *call, token stri
 	}
 	agent := *broker
 	agent.caller, agent.peer, agent.brokerIssued = caller, holder, broker.peer.IssuedAt
-	agent.peer.Addr, agent.peer.Signers = broker.peer.Addr, slices.Concat(holder.Signers, broker.peer.Signers)
+	agent.peer.Addr, agent.peer.UserAgent = broker.peer.Addr, broker.peer.UserAgent
+	agent.peer.Signers = slices.Concat(holder.Signers, broker.peer.Signers)
 	if broker.peer.NotAfter.Before(holder.NotAfter) {
 		agent.peer.NotAfter = broker.peer.NotAfter
 	}

@@ -132,7 +132,7 @@ func retriable(err error) bool {
 // isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk. A single call fails then,
 // so that a broker can pass the refusal on. Logins, rotations and watches wait, since giving up would lose something.
 func isThrottled(err error) bool {
-	return slices.Contains([]string{"RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS"}, reasonOf(err))
+	return slices.Contains([]string{"RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS", reasonShedding}, reasonOf(err))
 }
 
 // noQuorum reports whether the node knows no leader, or does not run.
@@ -153,6 +153,7 @@ const (
 	reasonNoLeader    = "NO_LEADER"
 	reasonUnknownKey  = "UNKNOWN_ISSUER_KEY"
 	reasonLoginEnded  = "LOGIN_ENDED"
+	reasonShedding    = "SHEDDING"        // the node is overloaded
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be
 )

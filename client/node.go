@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
@@ -22,6 +23,8 @@ import (
 
 const (
 	maxMessage = 16 << 20
+	// userAgent tells a node that this client knows the reason SHEDDING.
+	userAgent = "hexr-go"
 
 	// maxSessionRequest bounds a request in the session, which has no flow control of its own.
 	// Larger ones go over gRPC.
@@ -42,15 +45,16 @@ var errUseGRPC = errors.New("this call goes over gRPC")
 // node is the client's connections to one node: a session for small, frequent calls, and gRPC
 // for all others. Both connect at the first call, and connect again after they broke.
 type node struct {
-	addr     string
-	dial     dialer // of sessions
-	dialGRPC dialer
-	ctx      context.Context // ends the session
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
-	proven   atomic.Bool // the address was given, or has led to a node
-	listens  atomic.Bool // the last dial met a node, or what may be a load balancer
-	hungUp   atomic.Bool // the node has closed an idle session
+	addr          string
+	dial          dialer // of sessions
+	dialGRPC      dialer
+	ctx           context.Context // ends the session
+	cancel        context.CancelFunc
+	running       sync.WaitGroup
+	proven        atomic.Bool    // the address was given, or has led to a node
+	listens       atomic.Bool    // the last dial met a node, or what may be a load balancer
+	hungUp        atomic.Bool    // the node has closed an idle session
+	leaveShedding rate.Sometimes // see route.sidestep
 
 	pacer      *pacer
 	budget     *budget
@@ -67,6 +71,7 @@ type node struct {
 
 func newNode(ctx context.Context, addr string, dialGRPC, dialSession dialer) (_ *node, err error) {
 	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC, pacer: &pacer{}, budget: &budget{}}
+	n.leaveShedding.Interval = sheddingLasts
 	if n.channel, err = n.newChannel(); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -14,6 +15,8 @@ const (
 	quorumWait = 3600 * time.Millisecond
 	// electionWait applies instead while a majority may be running. It covers several rounds of votes.
 	electionWait = 12 * time.Second
+	// sheddingLasts is how rarely the client leaves one node because that sheds. Each move costs another node a handshake.
+	sheddingLasts = 30 * time.Second
 )
 
 // route is the way of one call or stream from node to node, and what its failed tries say about the cluster.
@@ -21,9 +24,12 @@ type route struct {
 	client  *Client
 	node    *node // of the current try
 	begin   time.Time
-	stayed  bool           // the current try is the second in a row at its address
-	unclear bool           // the last try met what may be a firewall, or a load balancer that chose a lost node
-	down    map[*node]bool // by tried address: nothing listened there at any try
+	stayed  bool // the current try is the second in a row at its address
+	unclear bool // the last try met what may be a firewall, or a load balancer that chose a lost node
+
+	down     map[*node]bool // nothing listened at this address at its last try, and no node has answered there
+	answered map[*node]bool
+	shedding []*node
 
 	noLeader, unreached, unknownKey error // the last error of each kind
 }
@@ -38,11 +44,12 @@ func (r *route) failed(err error) error {
 	reason, proven := reasonOf(err), r.node.proven.Load()
 	r.unclear = reason == reasonUnreachable && (!proven || r.node.listens.Load())
 	if r.down == nil {
-		r.down = map[*node]bool{}
+		r.down, r.answered = map[*node]bool{}, map[*node]bool{}
 	}
-	if down, tried := r.down[r.node]; down || !tried {
-		r.down[r.node] = reason == reasonUnreachable && !r.unclear
+	if reason != "" && reason != reasonUnreachable { // a broken connection or handshake is no answer: a dying node causes those
+		r.answered[r.node] = true
 	}
+	r.down[r.node] = reason == reasonUnreachable && !r.unclear && !r.answered[r.node]
 	switch reason {
 	case reasonNoLeader:
 		r.noLeader = err
@@ -89,6 +96,19 @@ func (r *route) advance(last error) {
 		members.leave(r.node)
 		r.node = members.node()
 	}
+}
+
+// sidestep moves the call to another node if its node sheds, and reports whether it did. A call tries each node only once.
+// If all nodes shed, the client soon stays at one, and its calls fail after one try.
+func (r *route) sidestep(last error) bool {
+	if reasonOf(last) != reasonShedding {
+		return false
+	}
+	members := r.client.members
+	r.shedding = append(r.shedding, r.node)
+	r.node.leaveShedding.Do(func() { members.leave(r.node) })
+	r.node = members.node()
+	return !slices.Contains(r.shedding, r.node)
 }
 
 // giveUp ends a route whose time is over. Without it, calls that have no time for two tries would never leave a node.

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,6 +34,9 @@ var fakeTries = map[string]struct {
 	"ok":       {},
 	"reset":    {0, nil, &Error{Code: codes.Unavailable}},
 	"busy":     {0, nil, &Error{Code: codes.ResourceExhausted, Reason: "TOO_MANY_IN_FLIGHT"}},
+	"sheds":    {0, nil, &Error{Code: codes.ResourceExhausted, Reason: reasonShedding}},
+	"gone":     {0, unreachable{}, unreachable{}},
+	"dying":    {0, errNoHandshake, unreachable{}},
 	"electing": {2 * time.Second, nil, &Error{Code: codes.Unavailable, Reason: reasonNoLeader}},
 	"paused":   {dialTimeout, errNoHandshake, unreachable{}},
 	"silent":   {dialTimeout, unreachable{}, unreachable{}},
@@ -53,6 +58,13 @@ func TestRoutes(t *testing.T) {
 		"a minority is cut off":         {"a", "bcde", nil, "a:electing a:electing b:electing c:ok", ""},
 		"a majority is down":            {"abc", "", nil, "a:electing b:silent c:silent", reasonNoLeader},
 		"no election succeeds":          {"abc", "", nil, strings.Repeat("a:electing b:electing c:electing ", 2), reasonNoLeader},
+		"a node dies during the call":   {"abc", "", nil, "a:reset b:electing c:gone a:gone b:electing", reasonNoLeader},
+		"a node dies in its handshake":  {"abc", "", nil, "a:dying b:electing c:gone a:gone b:electing", reasonNoLeader},
+		"one node sheds":                {"abc", "", nil, "a:sheds b:ok b:ok", ""},
+		"the given node sheds":          {"a", "bc", nil, "a:sheds b:ok b:ok", ""},
+		"all nodes shed":                {"abc", "", nil, "a:sheds b:sheds c:sheds", reasonShedding},
+		"shedding beside a lost node":   {"ab", "", nil, "a:sheds b:silent a:sheds", reasonShedding},
+		"a caller's own limit":          {"abc", "", nil, "a:busy", "TOO_MANY_IN_FLIGHT"},
 		"a login waits its turn":        {"L", "abc", anonymous{}, strings.Repeat("L:busy ", 22) + "L:ok", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -78,11 +90,32 @@ func TestRoutes(t *testing.T) {
 			if reasonOf(err) != c.reason || len(tries) > 0 {
 				t.Errorf("%s: %v, before %v", name, err, tries)
 			}
-			if took := time.Since(begin); name == "a majority is down" && took > 5*time.Second {
+			if took := time.Since(begin); (name == "a majority is down" || strings.HasPrefix(name, "a node dies")) && took > 5*time.Second {
 				t.Errorf("%s: the error took %v", name, took)
 			}
 		})
 	}
+}
+
+// Each move costs a node a handshake, which would deepen an overload of all nodes.
+func TestClientStaysWhileAllNodesShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abc", "")}
+		for _, n := range c.members.given {
+			n.leaveShedding.Interval = sheddingLasts
+		}
+		for second, want := range []string{0: "abc", 1: "a", 29: "a", 30: "abc", 31: "a"} {
+			tried := ""
+			_, err := call(t.Context(), c, func(_ context.Context, to grpc.ClientConnInterface) (any, error) {
+				tried += to.(*node).addr
+				return nil, fakeTries["sheds"].call
+			})
+			if !errors.Is(err, ErrThrottled) || tried != cmp.Or(want, "a") {
+				t.Errorf("after %d s, a call tried %q, and got %v", second, tried, err)
+			}
+			sleep.For(t.Context(), time.Second)
+		}
+	})
 }
 
 func TestCallWithoutTimeForASecondTryLeavesItsNode(t *testing.T) {

@@ -66,6 +66,7 @@ func (s *session) run(ctx context.Context, conn net.Conn) error {
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	s.conn = frames.New(conn, maxMessage, writeTimeout)
+	_ = s.conn.Write(&hexrv1.Call{UserAgent: userAgent}) // after an error, the read fails too
 	close(s.connected)
 	for {
 		a := &hexrv1.Answer{}

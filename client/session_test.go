@@ -84,6 +84,9 @@ func readCall(calls *frames.Conn) *hexrv1.Call {
 	if calls.Read(call) != nil {
 		return nil
 	}
+	if call.GetUserAgent() != "" {
+		return readCall(calls)
+	}
 	return call
 }
 

@@ -21,8 +21,8 @@ bench-release: $(TOOLS)/releases/bf1200a6/hexrd bench-tables ## Print the rates 
 	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
 .PHONY: bench-overload
-bench-overload: $(TOOLS)/releases/bf1200a6/hexrd bench-tables ## Overload nodes that have little CPU, beside 0.9.0's, in about 25 minutes (needs root and cgroup v1)
-	$(TOOLS)/bench-tables overload $(FLAGS) $(TOOLS)/hexrd $<
+bench-overload: $(TOOLS)/releases/bf1200a6/hexrd bench-tables $(VENV)/sdk ## Overload nodes that have little CPU, beside 0.9.0's, in about 25 minutes (needs root and cgroup v1)
+	$(TOOLS)/bench-tables overload --python $(VENV)/bin/python $(FLAGS) $(TOOLS)/hexrd $<
 
 .PHONY: bench-vault
 bench-vault: $(TOOLS)/vault-server/bin/vault bench-tables ## Measure Vault beside hexrd into test/bench/RESULTS.md and its chart (needs Linux, strace and micromamba)

@@ -10,9 +10,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// ErrShed has a reason that released Go clients do not retry. After OVERLOADED, they would try twenty times, at node after node.
-// errors.Is cannot tell it from a caller's own limit, so compare the pointers.
-var ErrShed = refusal.New(codes.ResourceExhausted, "TOO_MANY_IN_FLIGHT", "this node is overloaded, and nothing was applied: retry later")
+// ErrShed is a ResourceExhausted, which Go clients return to their caller. After an Unavailable, they would try twenty times, at node
+// after node.
+var ErrShed = refusal.New(codes.ResourceExhausted, "SHEDDING", "this node is overloaded, and nothing was applied: retry later")
 
 // Gate counts the accesses that a node's tenants have in flight, and bounds them while the node sheds. It is safe for concurrent use.
 type Gate struct {

@@ -19,7 +19,9 @@ OUTCOMES = (
     (errors.AccessDeniedError, "denied"),
     (errors.VersionConflictError, "conflict"),
 )
-CERTAIN = ("NOT_REACHED", "NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "DISK_LOW")
+CERTAIN = (
+    "NOT_REACHED", "NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "DISK_LOW"
+)  # fmt: skip
 
 
 class Worker:

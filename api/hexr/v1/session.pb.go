@@ -7,11 +7,12 @@
 package hexrv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -24,11 +25,12 @@ const (
 // Call carries a request, cancels earlier calls, or does both.
 type Call struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`                      // chosen by the client; not 0, and not that of an unanswered call of this session
-	Method        string                 `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`               // e.g. /hexr.v1.Vault/Get; empty: no request
-	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`             // the method's message; a Call above 32 KiB ends the session
-	Traceparent   string                 `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`     // a W3C Trace Context header, or empty
-	Cancelled     []uint64               `protobuf:"varint,5,rep,packed,name=cancelled,proto3" json:"cancelled,omitempty"` // ids of calls that the client no longer waits for
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`                               // chosen by the client; not 0, and not that of an unanswered call of this session
+	Method        string                 `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`                        // e.g. /hexr.v1.Vault/Get; empty: no request
+	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`                      // the method's message; a Call above 32 KiB ends the session
+	Traceparent   string                 `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`              // a W3C Trace Context header, or empty
+	Cancelled     []uint64               `protobuf:"varint,5,rep,packed,name=cancelled,proto3" json:"cancelled,omitempty"`          // ids of calls that the client no longer waits for
+	UserAgent     string                 `protobuf:"bytes,6,opt,name=user_agent,json=userAgent,proto3" json:"user_agent,omitempty"` // names the client; only in the first Call, which then has no other field
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -96,6 +98,13 @@ func (x *Call) GetCancelled() []uint64 {
 		return x.Cancelled
 	}
 	return nil
+}
+
+func (x *Call) GetUserAgent() string {
+	if x != nil {
+		return x.UserAgent
+	}
+	return ""
 }
 
 type Answer struct {
@@ -192,13 +201,15 @@ var File_api_hexr_v1_session_proto protoreflect.FileDescriptor
 
 const file_api_hexr_v1_session_proto_rawDesc = "" +
 	"\n" +
-	"\x19api/hexr/v1/session.proto\x12\ahexr.v1\x1a\x17api/hexr/v1/vault.proto\"\x88\x01\n" +
+	"\x19api/hexr/v1/session.proto\x12\ahexr.v1\x1a\x17api/hexr/v1/vault.proto\"\xa7\x01\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12 \n" +
 	"\vtraceparent\x18\x04 \x01(\tR\vtraceparent\x12\x1c\n" +
-	"\tcancelled\x18\x05 \x03(\x04R\tcancelled\"h\n" +
+	"\tcancelled\x18\x05 \x03(\x04R\tcancelled\x12\x1d\n" +
+	"\n" +
+	"user_agent\x18\x06 \x01(\tR\tuserAgent\"h\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x12&\n" +

@@ -56,7 +56,7 @@ groups:
 
       - alert: HexrdCallsTimeOut # nodes can have a leader, and still commit too slowly for any caller
         expr: |
-          sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)", answer=~"OUTCOME_UNKNOWN|DEADLINE|NO_LEADER|OVERLOADED"}[2m]))
+          sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)", answer=~"OUTCOME_UNKNOWN|DEADLINE|NO_LEADER|OVERLOADED|SHEDDING"}[2m]))
             / sum by (job) (rate(hexrd_api_calls_total{method=~".*Vault/(Get|BatchGet|List|Put|Use)"}[2m])) > 0.1
         for: 3m
         labels: {severity: page}

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 
-	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
 	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
@@ -37,10 +35,8 @@ func (r *run) startFaultClients(ctx context.Context, python string, workloads ..
 		return nil, err
 	}
 	agent := r.agents[0]
-	env := []string{
-		"-i", client.AddrEnv + "=" + strings.Join(r.Addresses(), ","),
-		client.CertFileEnv + "=" + agent.CertFile, client.KeyFileEnv + "=" + agent.KeyFile, client.CAFileEnv + "=" + agent.BundleFile,
-	}
+	agent.Addrs = r.Addresses()
+	env := append([]string{"-i"}, identityEnv(agent)...)
 	for _, command := range [][]string{{self, "fault-worker"}, {python, "-c", pythonFaultWorker}} {
 		for _, workload := range workloads {
 			p, err := subprocess.Start(ctx, "env", slices.Concat(env, command)...)

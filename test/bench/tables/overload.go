@@ -21,13 +21,17 @@ type overloadCase struct {
 // overloadMeasure returns the cells of a row, from "served" to "status".
 type overloadMeasure func(context.Context, *overloadRun) (cells string, err error)
 
+// brokerCase needs a broker. Its quiet caller is not another tenant, but one more agent behind that broker.
+const brokerCase = "broker"
+
 var overloadCases = []overloadCase{
 	{"batch", 48, batchGetter(10), fiveTimes},
 	{"grpc", 48, batchGetter(1), fiveTimes},
 	{"session", 48, sessionGetter, fiveTimes},
 	{"grpc-300", 300, batchGetter(1), fiveTimes},
 	{"session-300", 300, sessionGetter, fiveTimes},
-	{"http", 48, httpGetter, fiveTimes},
+	{"python", 48, pythonGetter, fiveTimes},
+	{brokerCase, 48, keyUser, fiveTimes},
 	{"pause-at-80", 300, sessionGetter, pausedLeader(0.8)},
 	{"pause-at-50", 48, sessionGetter, pausedLeader(0.5)},
 	{"bursts-batch", 48, batchGetter(10), bursts},
@@ -37,7 +41,7 @@ var overloadCases = []overloadCase{
 	{"patient-session", 48, sessionGetter, patientCallers},
 }
 
-const overloadHeader = `| program | case | capacity | served | served in the last 15 s | recovery | failed: busy tenant | quiet tenant | probes | status | elections |
+const overloadHeader = `| program | case | capacity | served | served in the last 15 s | recovery | failed: busy tenant | quiet caller | probes | status | elections |
 |---|---|---|---|---|---|---|---|---|---|---|`
 
 func fiveTimes(ctx context.Context, r *overloadRun) (string, error) { return r.load(ctx, 5) }
@@ -105,6 +109,7 @@ func newOverloadCommand() *cobra.Command {
 	f.IntVar(&rounds, "rounds", 1, "runs of each case with each program")
 	f.Float64Var(&o.cores, "cores", 0.05, "of each node")
 	f.DurationVar(&o.duration, "duration", 25*time.Second, "of each load")
+	f.StringVar(&o.python, "python", "python3", "that has the SDK")
 	f.IntVar(&o.bursts, "bursts", 7, "in each case of bursts")
 	return cmd
 }

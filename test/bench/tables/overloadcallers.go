@@ -22,10 +22,11 @@ const overloadPath = "k"
 type caller func(context.Context) error
 
 // newCaller makes the caller of one identity. Its connections close when ctx ends.
-type newCaller func(ctx context.Context, identity client.Config) (caller, error)
+type newCaller func(ctx context.Context, r *overloadRun, identity client.Config) (caller, error)
 
 // newTenant stores a tenant's secret, and returns a connected caller for each of its identities.
-func newTenant(ctx context.Context, c *cluster, tenant string, identities int, connect newCaller) (callers []caller, _ error) {
+func (r *overloadRun) newTenant(ctx context.Context, tenant string, identities int, connect newCaller) (callers []caller, _ error) {
+	c := r.cluster
 	writer, err := c.dial(ctx, tenant+"/bot/r0")
 	if err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ func newTenant(ctx context.Context, c *cluster, tenant string, identities int, c
 			return nil, err
 		}
 		identity.Addrs = c.Addresses()
-		call, err := connect(ctx, identity)
+		call, err := connect(ctx, r, identity)
 		if err != nil {
 			return nil, err
 		}
@@ -55,7 +56,7 @@ func newTenant(ctx context.Context, c *cluster, tenant string, identities int, c
 }
 
 // sessionGetter calls Get, which the Go client sends over a session.
-func sessionGetter(ctx context.Context, identity client.Config) (caller, error) {
+func sessionGetter(ctx context.Context, _ *overloadRun, identity client.Config) (caller, error) {
 	c, err := dialUntilDone(ctx, identity)
 	return func(ctx context.Context) error {
 		_, err := c.Get(ctx, overloadPath)
@@ -66,7 +67,7 @@ func sessionGetter(ctx context.Context, identity client.Config) (caller, error) 
 // batchGetter calls BatchGet, which the Go client sends over gRPC.
 func batchGetter(paths int) newCaller {
 	batch := slices.Repeat([]string{overloadPath}, paths)
-	return func(ctx context.Context, identity client.Config) (caller, error) {
+	return func(ctx context.Context, _ *overloadRun, identity client.Config) (caller, error) {
 		c, err := dialUntilDone(ctx, identity)
 		return func(ctx context.Context) error {
 			results, err := c.BatchGet(ctx, batch, "")

@@ -20,12 +20,15 @@ type overloadOptions struct {
 	cores    float64
 	duration time.Duration
 	bursts   int
+	python   string
 }
 
 // overloadRun is a cluster whose nodes have little CPU, and its callers.
 type overloadRun struct {
 	overloadOptions
+	program                     string
 	cluster                     *cluster
+	children                    sync.WaitGroup // processes that call the nodes
 	busy, quiet, probes, status callLog
 	capacity                    float64 // calls a second
 }
@@ -42,10 +45,13 @@ func (o overloadOptions) run(ctx context.Context, program string, of overloadCas
 		return "", err
 	}
 	defer func() { err = errors.Join(err, groups.close(), c.close()) }()
-	r := &overloadRun{overloadOptions: o, cluster: c}
+	r := &overloadRun{overloadOptions: o, program: program, cluster: c}
 	calls, endCalls := context.WithCancel(ctx)
 	defer r.awaitCalls()
 	defer endCalls()
+	if err := groups.limit(os.Getpid(), float64(runtime.NumCPU())); err != nil { // its children join that group
+		return "", err
+	}
 	if err := r.connect(calls, of); err != nil {
 		return "", err
 	}
@@ -67,10 +73,12 @@ func (o overloadOptions) run(ctx context.Context, program string, of overloadCas
 
 // connect makes the callers, and lets the busy ones warm up the nodes. Their connections close when ctx ends.
 func (r *overloadRun) connect(ctx context.Context, of overloadCase) (err error) {
-	if r.busy.callers, err = newTenant(ctx, r.cluster, "busy", of.identities, of.caller); err != nil {
-		return err
+	if of.name == brokerCase {
+		err = r.connectBehindBroker(ctx, of)
+	} else {
+		err = r.connectTwoTenants(ctx, of)
 	}
-	if r.quiet.callers, err = newTenant(ctx, r.cluster, "quiet", 3, sessionGetter); err != nil {
+	if err != nil {
 		return err
 	}
 	if r.probes.callers, r.status.callers, err = newObservers(r.cluster); err != nil {
@@ -80,8 +88,26 @@ func (r *overloadRun) connect(ctx context.Context, of overloadCase) (err error) 
 	return sleep(ctx, settle)
 }
 
-func (r *overloadRun) limitCPU(ctx context.Context, groups *cpuGroups) error {
-	err := groups.limit(os.Getpid(), float64(runtime.NumCPU()))
+func (r *overloadRun) connectTwoTenants(ctx context.Context, of overloadCase) (err error) {
+	if r.busy.callers, err = r.newTenant(ctx, "busy", of.identities, of.caller); err != nil {
+		return err
+	}
+	r.quiet.callers, err = r.newTenant(ctx, "quiet", 3, sessionGetter)
+	return err
+}
+
+func (r *overloadRun) connectBehindBroker(ctx context.Context, of overloadCase) error {
+	if err := r.startBroker(ctx); err != nil {
+		return err
+	}
+	agents, err := r.newTenant(ctx, "busy", 1+of.identities, of.caller)
+	if err == nil {
+		r.quiet.callers, r.busy.callers = agents[:1], agents[1:]
+	}
+	return err
+}
+
+func (r *overloadRun) limitCPU(ctx context.Context, groups *cpuGroups) (err error) {
 	for _, n := range r.cluster.Nodes(ctx) {
 		err = errors.Join(err, groups.limit(n.PID, r.cores))
 	}
@@ -92,6 +118,7 @@ func (r *overloadRun) awaitCalls() {
 	for _, l := range []*callLog{&r.busy, &r.quiet, &r.probes, &r.status} {
 		l.running.Wait()
 	}
+	r.children.Wait()
 }
 
 // load offers a multiple of the capacity, and then half the capacity until the cluster has recovered.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -18,13 +19,13 @@ const (
 	maxThrottlePause   = time.Second
 )
 
-// Patiently makes a call, and retries it for up to a minute while the caller is over its rate limit or has too many calls in
-// flight. A node applies no call that it refuses for these reasons.
+// Patiently makes a call, and retries it for up to a minute while the caller is over its limits or the cluster is overloaded.
+// A node applies no call that it refuses for these reasons.
 func Patiently[T any](ctx context.Context, call func() (T, error)) (T, error) {
 	end := time.Now().Add(throttleBudget)
 	for pause := firstThrottlePause; ; pause = min(2*pause, maxThrottlePause) {
 		result, err := call()
-		if why := Reason(err); why != "RATE_LIMITED" && why != "TOO_MANY_IN_FLIGHT" || time.Now().After(end) {
+		if !slices.Contains([]string{"RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING"}, Reason(err)) || time.Now().After(end) {
 			return result, err
 		}
 		if !sleep.For(ctx, pause) {

@@ -28,7 +28,7 @@ _STALLED_AFTER = 5.0  # seconds
 
 _KINDS = ("bookmark", "resync", "put", "delete", "undelete", "destroy", "rotate", "overdue")
 # A stream that has ended may still count for a while.
-_RESUMABLE = ("SLOW_CONSUMER", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS")
+_RESUMABLE = ("SLOW_CONSUMER", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS", "SHEDDING")
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from .stream import Stream
 
 MAX_ANSWER = 32 << 20
 _KEEP_ALIVE = 60.0  # seconds
-_AGENT = f"hexrd-python/{__version__}".encode()
+_AGENT = f"hexr-python/{__version__}".encode()
 
 
 class Connection:

@@ -29,7 +29,7 @@ def backoff(earlier: int, first: float, longest: float) -> float:
 def transient(err: HexrError) -> bool:
     """Whether another try, at another node or later, may go better and does no harm."""
     if isinstance(err, ThrottledError):
-        return err.reason in ("RATE_LIMITED", "TOO_MANY_IN_FLIGHT")
+        return err.reason in ("RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING")
     return isinstance(err, UnavailableError) or err.reason in ("SVID_EXPIRED", "LOGIN_ENDED", NOT_A_NODE)
 
 
