@@ -50,7 +50,7 @@ func (r *overloadRun) hideKey(ctx context.Context) error {
 		return err
 	}
 	binding := &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: nearHost, Prefix: "/v1", Place: hexrv1.Place_BEARER}}}
-	_, err = provisioner.Put(ctx, hiddenPath, []byte(serviceKey), client.PutOptions{Scope: "agent/busy/bot", Binding: binding})
+	_, err = provisioner.Put(ctx, hiddenPath, []byte(serviceKey), client.PutOptions{Scope: "spiffe://" + r.cluster.TrustDomain() + "/agent/busy/bot/*", Binding: binding})
 	return errors.Join(err, provisioner.Close())
 }
 
