@@ -50,6 +50,8 @@ func (f *file) Send(_ context.Context, rows []*hexrv1.AuditRow) (err error) {
 	return durable.SyncDir(filepath.Dir(f.path))
 }
 
+func (f *file) MaxPages() int { return backlogPages }
+
 func (f *file) Close() error { return nil }
 
 // cutTornLine removes what a crash or a full disk left of a line, whose row is sent again. Other text without a line break is

@@ -59,6 +59,9 @@ func openOTLP(addr string, secure *tls.Config, encode format) (Receiver, error) 
 	return &otlp{conn, headers, encode}, nil
 }
 
+// MaxPages keeps requests small, because collectors refuse those above a size that the shipper cannot know.
+func (o *otlp) MaxPages() int { return 1 }
+
 func (o *otlp) Close() error { return o.conn.Close() }
 
 // Send returns errRejected for a partial success, which OTLP forbids a client to retry.

@@ -25,6 +25,8 @@ func (l *leaves) Send(_ context.Context, rows []*hexrv1.AuditRow) error {
 	return nil
 }
 
+func (l *leaves) MaxPages() int { return backlogPages }
+
 func (l *leaves) Close() error { return nil }
 
 func (l *leaves) has(size uint64) bool {

@@ -11,6 +11,8 @@ import (
 	"os"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/durable"
@@ -25,6 +27,8 @@ const (
 // Receiver takes audit rows. When Send returns nil, it has all of them.
 type Receiver interface {
 	Send(ctx context.Context, rows []*hexrv1.AuditRow) error
+	// MaxPages is how many of a node's pages one Send may take. A page has up to 256 rows.
+	MaxPages() int
 	Close() error
 }
 
@@ -97,21 +101,48 @@ func (s *Shipper) follow(ctx context.Context) (sent bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = s.Client.AuditTailPages(ctx, &hexrv1.TailRequest{From: new(at.Next), Epoch: new(at.Epoch)}, func(page *hexrv1.TailResponse) error {
-		switch err := s.To.Send(ctx, page.GetRows()); {
+	pages, stop := s.tail(ctx, at)
+	defer func() { _ = stop() }()
+	for batch := range batches(pages, s.To.MaxPages()) {
+		switch err := s.To.Send(ctx, batch.GetRows()); {
 		case errors.Is(err, errRejected):
-			s.Log.Error("the receiver dropped audit rows; read them with `hexrd audit query`", "error", err, "first", at.Next, "last", page.GetNext()-1)
+			s.Log.Error("the receiver dropped audit rows; read them with `hexrd audit query`", "error", err, "first", at.Next, "last", batch.GetNext()-1)
 		case err != nil:
-			return fmt.Errorf("the receiver: %w", err)
+			return sent, fmt.Errorf("the receiver: %w", err)
 		}
 		sent = true
-		at.Epoch, at.Next = page.GetEpoch(), page.GetNext()
-		return s.save(at)
-	})
+		at.Epoch, at.Next = batch.GetEpoch(), batch.GetNext()
+		if err := s.save(at); err != nil {
+			return sent, err
+		}
+	}
+	err = stop()
 	if errors.Is(err, client.ErrNotFound) {
 		return sent, fmt.Errorf("%w %s: the nodes removed rows starting at %d before they were sent; an archive has them. Delete the file to continue with the oldest row on the nodes", errState, s.State, at.Next)
 	}
 	return sent, err
+}
+
+// tail reads pages ahead of the receiver, and closes the channel when that fails. stop ends the reading, and returns its error.
+func (s *Shipper) tail(ctx context.Context, from state) (_ <-chan *hexrv1.TailResponse, stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	pages := make(chan *hexrv1.TailResponse, s.To.MaxPages())
+	var reading errgroup.Group
+	reading.Go(func() error {
+		defer close(pages)
+		return s.Client.AuditTailPages(ctx, &hexrv1.TailRequest{From: new(from.Next), Epoch: new(from.Epoch)}, func(page *hexrv1.TailResponse) error {
+			select {
+			case pages <- page:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+	})
+	return pages, func() error {
+		cancel()
+		return reading.Wait()
+	}
 }
 
 // resume reads where to go on, and makes sure that it is a place in this cluster's audit.

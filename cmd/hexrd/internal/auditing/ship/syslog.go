@@ -105,6 +105,8 @@ func (s *syslog) dial(ctx context.Context) (halfCloser, error) {
 	return conn.(*tls.Conn), nil
 }
 
+func (s *syslog) MaxPages() int { return backlogPages }
+
 func (s *syslog) Close() error { return nil }
 
 // message is <PRIORITY>1 TIME HOST APP PROCESS MESSAGE-ID STRUCTURED-DATA TEXT. The priority is of the facility "log audit".
