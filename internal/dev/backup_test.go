@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -64,6 +65,47 @@ func TestRestoreLosesNothing(t *testing.T) {
 	}
 	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), true, keepHome, key); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
 		t.Errorf("%v: restored %q, and kept %q", err, keyIn(l.Dir), keyIn(movedTo))
+	}
+}
+
+// heapNoter notes the size of the heap before a backup is opened, and before its data is checked.
+type heapNoter struct {
+	age.Identity
+	noChecks
+	sizes []uint64
+}
+
+func (h *heapNoter) note() {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	h.sizes = append(h.sizes, stats.HeapAlloc)
+}
+
+func (h *heapNoter) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
+	h.note()
+	return h.Identity.Unwrap(stanzas)
+}
+
+func (h *heapNoter) CheckData(context.Context, NodeFiles) error {
+	h.note()
+	return nil
+}
+
+// TestBackupReusesScryptsMemory: a backup derives its key twice, and neither derivation adds to the memory of the next step.
+func TestBackupReusesScryptsMemory(t *testing.T) {
+	const workFactor, scryptMemory = 16, 64 << 20
+	to, _ := age.NewScryptRecipient("right")
+	to.SetWorkFactor(workFactor)
+	key, _ := age.NewScryptIdentity("right")
+	l, heap := stoppedCluster(t, "saved"), &heapNoter{Identity: key}
+	if err := (clusterState{Format: stateFormat, Nodes: []nodeState{{ID: "n1"}}}).save(l.state()); err != nil {
+		t.Fatal(err)
+	}
+	if err := Backup(t.Context(), l.Dir, filepath.Join(t.TempDir(), "backup"), to, heap, heap); err != nil {
+		t.Fatal(err)
+	}
+	if len(heap.sizes) != 2 || slices.Max(heap.sizes) >= scryptMemory {
+		t.Errorf("the heap had %d bytes, want two sizes below scrypt's %d", heap.sizes, scryptMemory)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 
 	"filippo.io/age"
 )
@@ -45,8 +46,11 @@ func checkCopy(ctx context.Context, dir string, backup io.ReadSeeker, key age.Id
 	if _, err := backup.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
+	// scrypt leaves 256 MiB of garbage when it encrypts the copy, and again when it opens it. Each time, the next step can reuse that.
+	runtime.GC()
 	if err := stage(ctx, staged, backup, key); err != nil {
 		return err
 	}
+	runtime.GC()
 	return checkNodes(ctx, staged, checker.CheckData)
 }
