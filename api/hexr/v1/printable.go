@@ -27,6 +27,9 @@ func Printable(s string) string {
 }
 
 func invisible(r rune) bool {
+	if r < unicode.MaxASCII { // most text, which needs no tables
+		return r < ' '
+	}
 	const brailleBlank = '\u2800'
 	return r == brailleBlank || !unicode.IsGraphic(r) || unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 )
@@ -22,6 +23,7 @@ type callLog struct {
 type timedCall struct {
 	began, ended time.Time // ended is zero while the call runs
 	ok           bool
+	err          error
 }
 
 func (l *callLog) call(ctx context.Context) {
@@ -32,7 +34,7 @@ func (l *callLog) call(ctx context.Context) {
 	err := l.callers[i%len(l.callers)](ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.calls[i].ended, l.calls[i].ok = time.Now(), err == nil
+	l.calls[i].ended, l.calls[i].ok, l.calls[i].err = time.Now(), err == nil, err
 }
 
 // saturate keeps a fixed number of calls in flight, and returns the successes a second.
@@ -90,6 +92,17 @@ func (l *callLog) rate(from, to time.Time) float64 {
 func (l *callLog) failuresSince(t time.Time) string {
 	ended := func(c timedCall) bool { return c.began.After(t) && !c.ended.IsZero() }
 	return fmt.Sprintf("%d of %d", l.count(func(c timedCall) bool { return ended(c) && !c.ok }), l.count(ended))
+}
+
+// printFailures says when each call failed, and why.
+func (l *callLog) printFailures(name string, since time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.calls {
+		if c.err != nil {
+			fmt.Fprintf(os.Stderr, "%s failed from %.1f s to %.1f s: %.200q\n", name, c.began.Sub(since).Seconds(), c.ended.Sub(since).Seconds(), c.err)
+		}
+	}
 }
 
 // awaitHealthy reports whether nine in ten of the calls that begin in the second after t succeed within firstTry.

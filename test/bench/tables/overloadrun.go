@@ -138,6 +138,9 @@ func (r *overloadRun) load(ctx context.Context, timesCapacity float64) (string, 
 	recovery := r.awaitRecovery(ctx, eased)
 	close(recovered)
 	offering.Wait()
+	r.quiet.printFailures("the quiet caller", began)
+	r.probes.printFailures("a probe", began)
+	r.status.printFailures("a status", began)
 
 	return fmt.Sprintf("%s | %s | %s | %s | %s | %s | %s",
 		r.share(r.busy.rate(began, eased)), r.share(r.busy.rate(eased.Add(-min(lastPart, r.duration)), eased)), recovery,
