@@ -33,6 +33,10 @@ func (s *Store) awaitLevel0() error {
 		case failing:
 			s.background.flushed.Store(true) // so that the next write fails too
 			return errLevel0Full
+		case !s.background.scheduler.hasWork():
+			// Pebble counts the tables that hold one key. If each table overlaps only its neighbors, there are many layers, but at
+			// most two tables for any key. Reads are then fast, and no compaction comes.
+			return nil
 		}
 		select {
 		case <-time.After(layersPause):

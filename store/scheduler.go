@@ -63,6 +63,12 @@ func (s *scheduler) noteEnd(info pebble.CompactionInfo) {
 
 func (s *scheduler) hasFailed() bool { return s.failure.Load() != nil }
 
+// hasWork reports whether a compaction runs, or waits for the turn. It asks in the order in which one passes through these states.
+func (s *scheduler) hasWork() bool {
+	waiting, _ := s.db.GetWaitingCompaction()
+	return waiting || s.taken.Load()
+}
+
 // failedWith reports whether err comes from the latest failed compaction.
 func (s *scheduler) failedWith(err error) bool {
 	failure := s.failure.Load()
