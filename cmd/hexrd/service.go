@@ -7,11 +7,11 @@ import (
 )
 
 // startService is the first step of a command that runs until SIGTERM. From then on, all that the command prints goes
-// through the service's queue, including its final error. Call it before callerOf, which keeps the command's standard error.
+// through the service's queues, including its final error. Call it before callerOf, which keeps the command's standard error.
 func startService(cmd *cobra.Command) *process.Service {
 	root := cmd.Root()
 	service := process.StartService(root.ErrOrStderr())
-	root.SetOut(service.To(root.OutOrStdout()))
+	root.SetOut(service.Stdout(root.OutOrStdout()))
 	root.SetErr(service)
 	return service
 }

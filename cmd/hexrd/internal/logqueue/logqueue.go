@@ -4,6 +4,7 @@ package logqueue
 import (
 	"bytes"
 	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ type Queue struct {
 	report  func(dropped uint64) error
 	dropped atomic.Uint64
 	stopped chan struct{}
+	beside  *Queue // of standard output; nil: it has no queue of its own
 
 	mu         sync.Mutex
 	wake       *sync.Cond // signals a new line, or Close
@@ -39,13 +41,12 @@ type Queue struct {
 }
 
 type line struct {
-	to   io.Writer
 	text []byte
 	done chan struct{} // closed once the write has returned
 }
 
 // New starts a queue that writes to log. Where lines are missing, it calls report with their number before it writes the
-// next one. report must write directly to log. If that fails, the number is included in the next report.
+// next one. report must not write to this queue. If it fails, the number is included in the next report.
 func New(log io.Writer, report func(dropped uint64) error) *Queue {
 	q := &Queue{log: log, report: report, stopped: make(chan struct{}), newest: make(chan struct{})}
 	q.wake = sync.NewCond(&q.mu)
@@ -54,23 +55,33 @@ func New(log io.Writer, report func(dropped uint64) error) *Queue {
 	return q
 }
 
-// Write adds a line for the log. It never fails.
-func (q *Queue) Write(text []byte) (int, error) { return q.To(q.log).Write(text) }
-
-// To returns a writer whose lines go through the same queue, but to w. It is meant for standard output.
-func (q *Queue) To(w io.Writer) io.Writer { return destination{q, w} }
-
-type destination struct {
-	queue *Queue
-	to    io.Writer
+// Beside returns the queue for standard output, so that neither reader can hold up the other. If both lead to the same file, pipe or
+// terminal, that is q itself, which keeps the lines whole and in order. Closing q closes both. Call it at most once, before Close.
+func (q *Queue) Beside(out io.Writer, report func(dropped uint64) error) *Queue {
+	if sameDestination(q.log, out) {
+		return q
+	}
+	q.beside = New(out, report)
+	return q.beside
 }
 
-func (d destination) Write(text []byte) (int, error) {
-	l := line{to: d.to, text: bytes.Clone(text), done: make(chan struct{})}
-	if patience := d.queue.add(l); patience > 0 {
+func sameDestination(a, b io.Writer) bool { return a == b || os.SameFile(stat(a), stat(b)) }
+
+// stat returns nil unless w is an open file.
+func stat(w io.Writer) (info os.FileInfo) {
+	if f, ok := w.(*os.File); ok {
+		info, _ = f.Stat()
+	}
+	return info
+}
+
+// Write adds a line. It never fails.
+func (q *Queue) Write(text []byte) (int, error) {
+	l := line{text: bytes.Clone(text), done: make(chan struct{})}
+	if patience := q.add(l); patience > 0 {
 		began := time.Now()
 		await(l.done, patience)
-		d.queue.charge(time.Since(began))
+		q.charge(time.Since(began))
 	}
 	return len(text), nil
 }
@@ -124,7 +135,7 @@ func (q *Queue) run() {
 		if missing > 0 && q.report(missing) == nil {
 			missing = 0
 		}
-		if _, err := l.to.Write(l.text); err != nil { // the reader has exited, or the log's disk is full
+		if _, err := q.log.Write(l.text); err != nil { // the reader has exited, or the log's disk is full
 			missing++
 			q.dropped.Add(1)
 		}
@@ -159,12 +170,17 @@ func (q *Queue) Flush() {
 
 // Close is Flush that also stops the goroutine. Call it just before the process exits: a write can't be interrupted, so
 // the goroutine outlives Close if the reader hangs. Later lines may be lost.
-func (q *Queue) Close() {
+func (q *Queue) Close() { q.closeBy(time.Now().Add(flushTimeout)) }
+
+func (q *Queue) closeBy(deadline time.Time) {
+	if q.beside != nil {
+		q.beside.closeBy(deadline) // first, since it may report to q
+	}
 	q.mu.Lock()
 	q.closed = true
 	q.wake.Signal()
 	q.mu.Unlock()
-	await(q.stopped, flushTimeout)
+	await(q.stopped, time.Until(deadline))
 }
 
 func await(done <-chan struct{}, timeout time.Duration) {

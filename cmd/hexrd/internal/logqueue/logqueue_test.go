@@ -2,6 +2,7 @@ package logqueue
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -152,4 +153,77 @@ func TestFailedWritesAreReportedOnceWritesWork(t *testing.T) {
 			t.Errorf("%d lines were dropped, want 3", q.Dropped())
 		}
 	})
+}
+
+func TestAHungReaderHoldsUpOnlyItsOwnLines(t *testing.T) {
+	for _, hangs := range []string{"standard output", "the log"} {
+		t.Run(hangs, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				healthy, hung := &reader{}, &reader{paused: make(chan struct{})}
+				defer close(hung.paused)
+				log, out := healthy, hung
+				if hangs == "the log" {
+					log, out = hung, healthy
+				}
+				q := log.queue()
+				defer q.Close()
+				queues := map[*reader]*Queue{log: q, out: q.Beside(out, func(uint64) error { return nil })}
+				write(queues[hung], numbered(0, 2*maxLines)...)
+				write(queues[healthy], "heard")
+				healthy.expect(t, "heard")
+			})
+		})
+	}
+}
+
+func TestTwoHungReadersDelayAnExitNoLongerThanOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		paused := make(chan struct{})
+		defer close(paused)
+		q := (&reader{paused: paused}).queue()
+		write(q.Beside(&reader{paused: paused}, nil), "result")
+		write(q, "last")
+		began := time.Now()
+		q.Close()
+		if took := time.Since(began); took != flushTimeout {
+			t.Errorf("it waited %v, want %v", took, flushTimeout)
+		}
+	})
+}
+
+func TestOneDestinationHasOneQueue(t *testing.T) {
+	must := func(f *os.File, err error) *os.File {
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = f.Close() })
+		return f
+	}
+	pipe := func() *os.File {
+		r, w, err := os.Pipe()
+		must(r, err)
+		return must(w, err)
+	}
+	dup := func(f *os.File) *os.File {
+		fd, err := syscall.Dup(int(f.Fd()))
+		return must(os.NewFile(uintptr(fd), "copy"), err)
+	}
+	dir := t.TempDir()
+	file := func(name string) *os.File { return must(os.Create(dir + "/" + name)) }
+	shared := pipe()
+	for name, c := range map[string]struct {
+		log, out *os.File
+		same     bool
+	}{
+		"2>&1 | reader": {shared, dup(shared), true},
+		">a 2>a":        {file("a"), file("a"), true},
+		">a 2>b":        {file("b"), file("a"), false},
+		"two pipes":     {pipe(), pipe(), false},
+	} {
+		q := New(c.log, nil)
+		if same := q.Beside(c.out, nil) == q; same != c.same {
+			t.Errorf("%s: one queue is %t, want %t", name, same, c.same)
+		}
+		q.Close()
+	}
 }

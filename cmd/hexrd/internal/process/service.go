@@ -78,6 +78,14 @@ func (s *Service) reportDropped(count uint64) error {
 	return s.handler(s.stderr).Handle(context.Background(), record) // a Logger would not return the error
 }
 
+// Stdout returns a writer that does not wait for the reader of standard output. Call it at most once.
+func (s *Service) Stdout(stdout io.Writer) io.Writer {
+	return s.Beside(stdout, func(count uint64) error {
+		s.Logger().Warn("lines of standard output were dropped, because its reader was too slow or a write failed", "count", count)
+		return nil
+	})
+}
+
 // Close gives the log's reader a few seconds for the last lines, and restores the signals. Call it once.
 func (s *Service) Close() {
 	s.Queue.Close()
