@@ -1,11 +1,14 @@
 package main
 
 import (
+	"io"
 	"path/filepath"
 	"regexp"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -30,5 +33,22 @@ func TestAServicesErrorFollowsItsQueuedLines(t *testing.T) {
 	code := execute(t.Context(), args, nil, &log, &log)
 	if want := regexp.MustCompile(`^\{.*can read the login.*\nhexrd: the broker is .*\n$`); code != exit.Unavailable || !want.MatchString(log.String()) {
 		t.Errorf("exit code %d: %s", code, log.String())
+	}
+}
+
+func TestAServiceLogsWhileNobodyReadsItsOutput(t *testing.T) {
+	var log testcluster.Buffer
+	unread, stdout := io.Pipe()
+	root := &cobra.Command{}
+	root.SetOut(stdout)
+	root.SetErr(&log)
+	service := startService(root)
+	defer closeService(root)
+	defer func() { _ = unread.Close() }()
+	root.Println("a result")
+	root.PrintErrln("an error")
+	service.Flush()
+	if log.String() != "an error\n" {
+		t.Errorf("the log has %q", log.String())
 	}
 }
