@@ -17,9 +17,6 @@ import (
 )
 
 const (
-	// maxRequest bounds a caller's message. It is above the largest value with its labels, so that
-	// the service can say which limit a request exceeds.
-	maxRequest = 5 << 18
 	maxHeaders = 8 << 10 // bytes of a call's metadata
 	// maxStreams of one connection is above a caller's default calls in flight and streams together, so that the limiter
 	// refuses it with a message.
@@ -44,7 +41,7 @@ func (t *grpcTransport) options() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.InTapHandle(t.beginCall), grpc.StatsHandler(connectionStats{t.calls.limits}),
 		grpc.UnaryInterceptor(t.unary), grpc.StreamInterceptor(t.stream),
-		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders), grpc.MaxConcurrentStreams(maxStreams),
+		grpc.MaxRecvMsgSize(hexrv1.MaxRequestSize), grpc.MaxHeaderListSize(maxHeaders), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.NumStreamWorkers(streamWorkers), grpc.ForceServerCodecV2(codec{decodeRequest}),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.RPCDecompressor(noGzip{}), //nolint:staticcheck // the only way to switch gzip off for one server

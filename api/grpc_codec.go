@@ -7,6 +7,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
 const (
@@ -20,6 +22,13 @@ const (
 // codec is protobuf for gRPC, with bounds on the memory that requests and unread answers take.
 type codec struct {
 	decode func([]byte, proto.Message) error
+}
+
+func decodeRequest(data []byte, req proto.Message) error {
+	if err := hexrv1.CheckRequestSize(data, req.ProtoReflect().Descriptor()); err != nil {
+		return err
+	}
+	return proto.Unmarshal(data, req)
 }
 
 // ForNodes follows GRPCOptions in the server for other nodes. Their batches have more elements than a caller's request may.

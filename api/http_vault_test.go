@@ -250,6 +250,7 @@ func vaultBadInput(t *testing.T, c *testcluster.Cluster) {
 	}
 	bot.want("DELETE secret/metadata/k?version=1", 400, "single versions")
 	bot.want(`POST secret/data/k {"data":{"value":"`+strings.Repeat("x", 70_000)+`"}}`, 413, "value_max_bytes")
+	bot.want(`POST secret/data/k {"data":{"value":"`+strings.Repeat("x", 500_000)+`"}}`, 413, "the request body is too large")
 	bot.want(`POST auth/token/create {"ttl":"-1s"}`, 400, "ttl")
 	bot.want("GET secret/data/k", 200, `"kept"`)
 }

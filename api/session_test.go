@@ -94,7 +94,7 @@ func (c *sessionTest) open() {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = conn.Close() })
-	c.conn, c.calls = conn, frames.New(conn, maxRequest, time.Minute)
+	c.conn, c.calls = conn, frames.New(conn, hexrv1.MaxRequestSize, time.Minute)
 }
 
 func (c *sessionTest) get(ctx context.Context, req *hexrv1.GetRequest) (*hexrv1.GetResponse, error) {

@@ -126,6 +126,9 @@ func (n *node) abandonAttempts() {
 
 // Invoke makes a unary call: gRPC's generated clients call it.
 func (n *node) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
+	if err := checkSize(req); err != nil {
+		return err
+	}
 	ctx = withTrace(ctx)
 	err := errUseGRPC
 	if sessionMethods[method] || method == hexrv1.Vault_WhoAmI_FullMethodName && n.hasSession() { // this package calls them, without options
@@ -151,7 +154,7 @@ func (n *node) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 	if why := ch.failed.Load(); status.Code(err) == codes.Unavailable && why != nil {
 		return nil, *why
 	}
-	return stream, err
+	return checkedStream{stream}, err
 }
 
 // hasSession reports whether a session exists already, so that a call can use it without opening another connection.

@@ -15,7 +15,9 @@ import (
 
 const (
 	maxSVIDTTL    = 30 * 24 * time.Hour
-	maxIdentities = 1000 // that the supervisor serves at once
+	maxIdentities = 1000 // that the supervisor serves at once; the roles of a program count as one
+	// maxRoles of one program arrive in one message of the Workload API, which gRPC's clients limit to 4 MiB.
+	maxRoles = 2000
 )
 
 // Environment variables of a program that has an identity of the dev cluster.

@@ -207,6 +207,15 @@ def test_bad_values(client: Any) -> None:
         client.put("K", "x" * (2 << 20))
 
 
+@pytest.mark.parametrize("size", [500_000, 1_500_000, 3_000_000])
+def test_oversized_requests(client: Any, size: int) -> None:
+    with pytest.raises(InvalidRequestError) as in_body:
+        client.put("K", "v", metadata={"label": "x" * size})
+    with pytest.raises(InvalidRequestError) as in_url:
+        client.get("K", scope="x" * size)
+    assert in_body.value.reason == in_url.value.reason == "BODY_TOO_LARGE"
+
+
 def test_scopes(cluster: DevCluster, become: Callable[..., str], agent: str) -> None:
     become(f"{agent}/main")
     with VaultClient() as main:
