@@ -110,11 +110,11 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/client, desc: "a node is not a client"}
             - {pkg: github.com/hexrdev/hexrd/broker, desc: "a node is not a client"}
         helpers:
-          files: ["**/internal/broadcast/*.go", "**/internal/clockskew/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
+          files: ["**/internal/bounded/*.go", "**/internal/broadcast/*.go", "**/internal/clockskew/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/internal/fault, github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
+          allow: [github.com/hexrdev/hexrd/internal/bounded, github.com/hexrdev/hexrd/internal/fault, github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only fault, quiet and sleep"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only bounded, fault, quiet and sleep"}
         beside a cluster:
           files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!**/run/hide/request.go", "!$test"]
           list-mode: lax
@@ -134,7 +134,7 @@ linters:
         certdir:
           files: ["**/certdir/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/fsm$, github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/fsm$, github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "certdir works without a cluster, and asks fsm which IDs a cluster accepts"}
   exclusions:

@@ -2,9 +2,9 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -58,7 +58,7 @@ func (s *snapshots) readKeys(id string) (SnapshotKey, error) {
 	if err != nil {
 		return SnapshotKey{}, err
 	}
-	meta, err := os.ReadFile(filepath.Join(s.dir, id, metaFile))
+	meta, err := bounded.ReadFile(filepath.Join(s.dir, id, metaFile), bounded.StateFile)
 	if err != nil {
 		return SnapshotKey{}, err
 	}

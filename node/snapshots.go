@@ -18,6 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -128,8 +129,8 @@ func snapshotIDs(dir string) (ids []string, err error) {
 
 // meta reads a snapshot's meta file. That is JSON, as in raft's own snapshot store, but sealed.
 func (s *snapshots) meta(id string) (*raft.SnapshotMeta, error) {
-	data, err := os.ReadFile(filepath.Join(s.dir, id, metaFile))
-	if errors.Is(err, fs.ErrNotExist) {
+	data, err := bounded.ReadFile(filepath.Join(s.dir, id, metaFile), bounded.StateFile)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bounded.ErrTooLarge) {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	} else if err != nil {
 		return nil, err

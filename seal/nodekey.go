@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/tink-crypto/tink-go/v2/aead"
@@ -16,6 +16,7 @@ import (
 	"github.com/tink-crypto/tink-go/v2/secretdata"
 	"github.com/tink-crypto/tink-go/v2/tink"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -129,14 +130,11 @@ func (k *NodeKey) LoadSealed(file string, ad []byte) ([]byte, error) {
 }
 
 func readAtMost(file string, most int64) ([]byte, error) {
-	info, err := os.Stat(file)
-	if err != nil {
-		return nil, err
+	data, err := bounded.ReadFile(file, most)
+	if errors.Is(err, bounded.ErrTooLarge) {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	if info.Size() > most {
-		return nil, fmt.Errorf("%w: %s is too large", ErrCorrupt, file)
-	}
-	return os.ReadFile(file)
+	return data, err
 }
 
 // newAEAD is XAES-256-GCM with a key of 32 bytes.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -192,6 +193,13 @@ func TestKeyFile(t *testing.T) {
 	}
 	if got, err := key.Unwrap(t.Context(), wrapped); err != nil || !bytes.Equal(got, secret) {
 		t.Fatalf("the second use has made another key, or it does not open: %v", err)
+	}
+	pipe := filepath.Join(dir, "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := KeyFile(pipe).Unwrap(t.Context(), wrapped); err == nil || !strings.Contains(err.Error(), "not a regular file") {
+		t.Errorf("a pipe: %v", err)
 	}
 	other := KeyFile(filepath.Join(dir, "other.key"))
 	if _, err := other.Unwrap(t.Context(), wrapped); !errors.Is(err, os.ErrNotExist) {

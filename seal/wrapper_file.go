@@ -99,7 +99,7 @@ func renameNew(from, to string) error {
 
 // open reads the key file, and refuses one that others may read.
 func (f KeyFile) open() (tink.AEAD, error) {
-	file, err := os.Open(string(f))
+	file, err := os.OpenFile(string(f), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would wait for its writer
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -101,12 +102,15 @@ func readConfigFile(file string) (map[string]yaml.Node, error) {
 
 // parseConfig reads one YAML document of keys and their values.
 func parseConfig(data []byte) (map[string]yaml.Node, error) {
+	if err := yamlfile.Check(data); err != nil {
+		return nil, err
+	}
 	var values map[string]yaml.Node
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	if err := dec.Decode(&values); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	if err := dec.Decode(new(any)); !errors.Is(err, io.EOF) {
+	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one document")
 	}
 	return values, nil

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -20,8 +19,6 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/unseal"
 )
-
-const maxSharesFile = 1 << 20
 
 func newRecoveryCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -145,6 +142,6 @@ func readShareFile(name string) (string, error) {
 		}
 		defer func() { _ = f.Close() }()
 	}
-	text, err := textfile.ReadAll(io.LimitReader(f, maxSharesFile))
+	text, err := textfile.ReadAll(f)
 	return string(withoutPasteMarks(text)), err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -70,12 +71,12 @@ func readValueFile(in io.Reader, file string) ([]byte, error) {
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	value, err := io.ReadAll(io.LimitReader(in, maxValue+1))
+	value, err := bounded.ReadAll(in, maxValue)
+	if errors.Is(err, bounded.ErrTooLarge) {
+		return nil, exit.Usagef("the value is larger than %d bytes", maxValue)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read value: %w", err)
-	}
-	if len(value) > maxValue {
-		return nil, exit.Usagef("the value is larger than %d bytes", maxValue)
 	}
 	if f, ok := in.(*os.File); !ok || terminal(f) == nil {
 		return value, nil

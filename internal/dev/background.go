@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -82,7 +83,7 @@ func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control
 			return c, err
 		}
 		if exited == p.Pid || !sleep.For(ctx, pollInterval) {
-			said, _ := os.ReadFile(log)
+			said, _ := bounded.ReadFile(log, bounded.StateFile)
 			lines := strings.Split(strings.TrimSpace(string(said)), "\n")
 			return nil, fmt.Errorf("the dev cluster did not start; %s ends with: %s", log, lines[len(lines)-1])
 		}

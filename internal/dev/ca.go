@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/rand"
@@ -22,6 +23,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
@@ -54,7 +56,7 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	}
 	ca := &CA{td: td}
 	var err error
-	if ca.pair, err = tls.LoadX509KeyPair(filepath.Join(dir, caCert), filepath.Join(dir, caKey)); err != nil {
+	if ca.pair, err = readPair(dir); err != nil {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
 	if ca.jwt, err = openJWTKeys(dir); err != nil {
@@ -117,8 +119,17 @@ func writePEM(file, kind string, der []byte) error {
 	return durable.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }
 
+func readPair(dir string) (tls.Certificate, error) {
+	cert, certErr := bounded.ReadFile(filepath.Join(dir, caCert), bounded.StateFile)
+	key, keyErr := bounded.ReadFile(filepath.Join(dir, caKey), bounded.StateFile)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
 func readKey(file string) (crypto.Signer, error) {
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.StateFile)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -47,7 +48,7 @@ func Restore(ctx context.Context, dir string, in io.Reader, replace bool, moveHo
 	if err := stage(ctx, staged, in, keys...); err != nil {
 		return "", fmt.Errorf("%w. Nothing was changed", err)
 	}
-	home, err := os.ReadFile(filepath.Join(staged.Dir, homeEntry))
+	home, err := bounded.ReadFile(filepath.Join(staged.Dir, homeEntry), bounded.StateFile)
 	if err == nil {
 		err = moveHome(ctx, staged.Dir, string(home), realHome())
 	}

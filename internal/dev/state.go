@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
@@ -28,7 +28,7 @@ type nodeState struct {
 }
 
 func loadState(file string) (clusterState, error) {
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return clusterState{Format: stateFormat}, nil
 	}

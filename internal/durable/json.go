@@ -7,7 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+
+	"github.com/hexrdev/hexrd/internal/bounded"
 )
 
 // UpdateJSON lets change edit the value in a file, and returns the result. A missing file holds the zero value. NAME.lock excludes
@@ -18,7 +19,7 @@ func UpdateJSON[T any](ctx context.Context, name string, change func(*T) error) 
 		return value, err
 	}
 	defer func() { _ = lock.Close() }()
-	before, err := os.ReadFile(name)
+	before, err := bounded.ReadFile(name, bounded.StateFile)
 	if err == nil {
 		err = json.Unmarshal(before, &value)
 	}

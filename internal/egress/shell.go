@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/bounded"
 )
 
 // The variables for the flags of `hexrd broker`.
@@ -36,7 +38,7 @@ type Shell map[string]string
 func ReadShell() Shell {
 	var saved Shell
 	if file := os.Getenv(SavedEnv); filepath.IsAbs(file) {
-		text, _ := os.ReadFile(filepath.Clean(file)) // it is gone if that run has exited
+		text, _ := bounded.ReadFile(filepath.Clean(file), bounded.StateFile) // it is gone if that run has exited
 		_ = json.Unmarshal(text, &saved)
 	}
 	shell, replaced := Shell{}, strings.Split(os.Getenv(RunVariablesEnv), ",")

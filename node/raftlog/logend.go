@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -29,10 +30,12 @@ type logEnd struct{ file *os.File }
 
 // openLogEnd compares the file with a log whose last index is last. It makes a file that is missing.
 func openLogEnd(path string, last uint64) (*logEnd, error) {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.StateFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		err = durable.WriteFile(path, encodeEnd(endFormat, last))
+	case errors.Is(err, bounded.ErrTooLarge):
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	case err == nil:
 		err = checkEnd(data, last)
 	}
@@ -72,7 +75,7 @@ func checkEnd(data []byte, last uint64) error {
 
 // checkEndFormat fails only if the file is intact and has another format.
 func checkEndFormat(path string) error {
-	data, _ := os.ReadFile(path) // openLogEnd reports a failure
+	data, _ := bounded.ReadFile(path, bounded.StateFile) // openLogEnd reports a failure
 	if err := checkEnd(data, math.MaxUint64); !errors.Is(err, ErrDamaged) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -126,7 +127,10 @@ func TestUnreadableToken(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	cfg := c.Add("n2")
-	cfg.Join, cfg.TokenFile = c.Addresses("n1"), t.TempDir() // not even root can read a directory
+	cfg.Join, cfg.TokenFile = c.Addresses("n1"), filepath.Join(t.TempDir(), "pipe") // opening it would block the node
+	if err := syscall.Mkfifo(cfg.TokenFile, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	open(t, c, "n2").says("cannot read the join token")
 }
 

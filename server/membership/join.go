@@ -5,22 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/seal"
 )
 
 const (
-	maxToken     = 4096 // bytes of the token's file that are read
+	maxToken     = 4096 // bytes in the token's file
 	reachTimeout = 2 * time.Second
 )
 
@@ -67,7 +66,7 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 		case isFinal(err):
 			w.refused, w.refusedAt = token, time.Now()
 			if token.unreadable != "" {
-				return nil, fmt.Errorf("cannot read the join token, so make it readable by this node's user: %s; without it %s refused: %w", token.unreadable, addr, err)
+				return nil, fmt.Errorf("cannot read the join token, which must be a regular file that this node's user can read: %s; without it %s refused: %w", token.unreadable, addr, err)
 			}
 			return nil, fmt.Errorf("%s refused: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
@@ -135,11 +134,9 @@ func (j Join) token() joinToken {
 	if j.Token != nil {
 		return joinToken{text: *j.Token}
 	}
-	var data []byte
-	f, err := os.Open(j.TokenFile)
+	data, err := bounded.ReadFile(j.TokenFile, maxToken)
 	if err == nil {
-		data, err = textfile.ReadAll(io.LimitReader(f, maxToken))
-		_ = f.Close()
+		data, err = textfile.Decode(data)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return joinToken{unreadable: err.Error()}

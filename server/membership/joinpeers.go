@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -36,7 +36,7 @@ func saveJoinPeers(dir string, resp *clusterpb.JoinResponse) error {
 // LoadJoinPeers returns the members that admitted this node; nil if the cluster began on it.
 func LoadJoinPeers(dir string) (*clusterpb.JoinPeers, error) {
 	file := filepath.Join(dir, joinPeersFile)
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/node"
 )
@@ -36,7 +36,7 @@ func LoadLastMove(dir, addr string) (LastMove, error) {
 
 func readLastMove(dir string) (m LastMove, err error) {
 	file := filepath.Join(dir, lastMoveFile)
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.StateFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return m, nil

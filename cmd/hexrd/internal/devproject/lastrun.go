@@ -4,13 +4,14 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
 
 // LastRun returns the agent of the last run in exactly this directory, or "". Unlike a project, that record claims nothing.
 func LastRun(devDir, dir string) string {
-	agent, _ := os.ReadFile(lastRunFile(devDir, dir))
+	agent, _ := bounded.ReadFile(lastRunFile(devDir, dir), bounded.StateFile)
 	return string(agent)
 }
 

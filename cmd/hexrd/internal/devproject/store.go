@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
@@ -20,7 +20,7 @@ func Load(dir string) (Projects, error) { return load(localstate.Projects.Path(d
 func LoadForgotten(dir string) (Projects, error) { return load(localstate.Forgotten.Path(dir)) }
 
 func load(file string) (Projects, error) {
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

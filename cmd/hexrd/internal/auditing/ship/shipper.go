@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -123,7 +123,7 @@ func (s *Shipper) resume(ctx context.Context) (at state, err error) {
 	if cluster.GetClusterId() == "" { // the nodes that answer have empty disks
 		return at, fmt.Errorf("%s is %s", cluster.GetNode(), cluster.GetNotReady())
 	}
-	text, err := os.ReadFile(s.State)
+	text, err := bounded.ReadFile(s.State, bounded.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		first, err := s.Client.AuditPage(ctx, &hexrv1.QueryRequest{PageSize: 1})
 		if err != nil {

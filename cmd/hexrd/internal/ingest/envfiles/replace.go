@@ -12,9 +12,11 @@ import (
 	"syscall"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Lock waits until no other import or restore runs in the dev cluster. Two at once could give a file the other's placeholders.
@@ -30,7 +32,7 @@ func Replace(file string, before, after []byte) error {
 		return err
 	}
 	fault.Point("rewrite-staged")
-	if now, err := os.ReadFile(file); err != nil || !bytes.Equal(now, before) {
+	if now, err := bounded.ReadFile(file, textfile.MaxSize); err != nil || !bytes.Equal(now, before) {
 		return dotenv.ErrChanged
 	}
 	if err := os.Rename(file+durable.Unfinished, file); err != nil {

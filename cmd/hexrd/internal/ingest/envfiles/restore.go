@@ -21,6 +21,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/pgurl"
@@ -71,7 +72,7 @@ func (r restorer) restore(ctx context.Context, name string) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() || dev.RealPath(filepath.Dir(file)) != filepath.Dir(file) {
 		return errors.New("it is no longer a regular file of this project, so the keys could end up elsewhere") // a program may have linked it
 	}
-	before, err := os.ReadFile(file)
+	before, err := bounded.ReadFile(file, textfile.MaxSize)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if missing {
 		if before, err = r.kept.Get(ctx, name); errors.Is(err, client.ErrNotFound) {

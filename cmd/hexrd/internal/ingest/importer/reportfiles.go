@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/localstate"
 	"github.com/hexrdev/hexrd/internal/shell"
@@ -94,10 +95,7 @@ func (p planner) sayOtherCopies(keys movedKeys) {
 			if len(keys) == 0 || !strings.Contains(strings.ToLower(entry.Name()), "env") || slices.Contains(imported, p.inProject(path)) {
 				continue
 			}
-			if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > textfile.MaxSize {
-				continue
-			}
-			data, _ := os.ReadFile(path)
+			data, _ := bounded.ReadFile(path, textfile.MaxSize)
 			if names := keys.namesIn(data); len(names) > 0 {
 				p.say("warning: %s still holds %s, and the program can read it there. Delete that file, or those lines", path, notice.ShortList(names))
 			}

@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/localstate"
 )
@@ -37,7 +38,7 @@ const putSuffix = ".put"
 // readReceipt returns nil if there is none.
 func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	file, _ := receiptFiles(devDir, v)
-	if r, err := os.ReadFile(file + putSuffix); err == nil {
+	if r, err := bounded.ReadFile(file+putSuffix, bounded.StateFile); err == nil {
 		return r
 	}
 	return readCheckedReceipt(devDir, v)
@@ -46,10 +47,10 @@ func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 // readCheckedReceipt finds only those that Keep wrote as checked.
 func readCheckedReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
 	file, legacy := receiptFiles(devDir, v)
-	if r, err := os.ReadFile(file); err == nil {
+	if r, err := bounded.ReadFile(file, bounded.StateFile); err == nil {
 		return r
 	}
-	if hash, err := os.ReadFile(legacy); err == nil {
+	if hash, err := bounded.ReadFile(legacy, bounded.StateFile); err == nil {
 		return fmt.Appendf(hash, "%d %d ", v.GetVersion(), v.GetCreatedAt().AsTime().UnixNano())
 	}
 	return nil

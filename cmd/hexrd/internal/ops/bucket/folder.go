@@ -20,6 +20,7 @@ import (
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
 
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -162,13 +163,18 @@ func (d download) Read(p []byte) (int, error) {
 func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 	ctx, cancel := f.bounded(ctx)
 	defer cancel()
+	if f.dir != "" {
+		if info, err := os.Stat(filepath.Join(f.dir, name)); err == nil && info.Mode().Type() == fs.ModeNamedPipe {
+			return nil, fmt.Errorf("read %s: not a regular file", name) // the driver would wait for the pipe's writer
+		}
+	}
 	r, _, err := f.Download(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	data, err := io.ReadAll(io.LimitReader(r, maxSmallFile+1))
-	if len(data) > maxSmallFile {
+	data, err := bounded.ReadAll(r, maxSmallFile)
+	if errors.Is(err, bounded.ErrTooLarge) {
 		return nil, fmt.Errorf("%s is larger than any file that hexrd writes there", name)
 	}
 	return data, err

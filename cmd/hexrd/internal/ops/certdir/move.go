@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -70,7 +71,7 @@ func (m move) record() error {
 		return err
 	}
 	var config yaml.Node
-	if err := yaml.Unmarshal(data, &config); err != nil {
+	if err := yamlfile.Unmarshal(data, &config); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	m.replaceIn(&config)

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/jointoken"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
@@ -158,7 +159,7 @@ func advertised(nodeDir string) (string, error) {
 		return "", err
 	}
 	var c struct{ Advertise string }
-	if err := yaml.Unmarshal(data, &c); err != nil {
+	if err := yamlfile.Unmarshal(data, &c); err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
 	return c.Advertise, nil

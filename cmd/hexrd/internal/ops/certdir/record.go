@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -39,7 +40,10 @@ func (c Certificate) Record() (r Record, _ error) {
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
-	if err := decoder.Decode(&r); err != nil {
+	if err = yamlfile.Check(text); err == nil {
+		err = decoder.Decode(&r)
+	}
+	if err != nil {
 		return Record{}, fmt.Errorf("%s: %w: correct the file, or delete it and install the directory again", file, err)
 	}
 	return r, nil

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/internal/unsealkind"
 )
@@ -62,6 +63,6 @@ func (c Certificate) Unsealers() Unsealers { return unsealersIn(c.ConfigFile()) 
 func unsealersIn(file string) Unsealers {
 	var c struct{ Unseal Unsealers }
 	data, _ := textfile.ReadRegular(file)
-	_ = yaml.Unmarshal(data, &c)
+	_ = yamlfile.Unmarshal(data, &c)
 	return c.Unseal
 }

@@ -22,9 +22,10 @@ import (
 	"strings"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -163,7 +164,7 @@ func (p *plan) say(text string) {
 func (p *plan) has(name string, text []byte) bool {
 	old, err := textfile.ReadRegular(p.at(name))
 	if err == nil && path.Base(name) == envFile { // systemd knows no byte order marks
-		old, err = os.ReadFile(p.at(name))
+		old, err = bounded.ReadFile(p.at(name), textfile.MaxSize)
 	}
 	return err == nil && slices.Equal(old, text)
 }
@@ -183,6 +184,6 @@ type nodeConfig struct {
 }
 
 func parseNodeConfig(data []byte) (c nodeConfig, _ error) {
-	err := yaml.Unmarshal(data, &c)
+	err := yamlfile.Unmarshal(data, &c)
 	return c, err
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/internal/bounded"
 )
 
 // machines maps the output of `uname -sm` to the programs that run there.
@@ -32,6 +33,9 @@ func (s *session) awaitReceiver(binary string) error {
 	return nil
 }
 
+// maxProgram is about five times the size of hexrd.
+const maxProgram = 512 << 20
+
 // programFor reads the first that fits the platform, of binary and this program. So one command can serve two kinds of hosts.
 func programFor(platform, binary string) ([]byte, error) {
 	machine, known := machines[platform]
@@ -43,7 +47,7 @@ func programFor(platform, binary string) ([]byte, error) {
 		if name == "" {
 			continue
 		}
-		program, err := os.ReadFile(name)
+		program, err := bounded.ReadFile(name, maxProgram)
 		if err != nil {
 			return nil, err
 		}

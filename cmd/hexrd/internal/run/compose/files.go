@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/yamlfile"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -66,7 +65,7 @@ func findFiles(given []string) (files, error) {
 func (f files) chosenBefore() (names []string) {
 	var before struct{ Services map[string]addition }
 	text, _ := textfile.ReadRegular(cmp.Or(f.stale, f.ours))
-	_ = yaml.Unmarshal(text, &before) // a missing or damaged file has none
+	_ = yamlfile.Unmarshal(text, &before) // a missing or damaged file has none
 	for name, a := range before.Services {
 		if len(a.EnvFile) > 0 {
 			names = append(names, name)

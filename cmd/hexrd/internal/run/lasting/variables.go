@@ -21,6 +21,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -146,7 +147,7 @@ func (f Front) NotInDockerEnvFile() []string {
 
 // replace leaves an unchanged file alone, because direnv reloads whenever it is written.
 func replace(file string, text []byte) error {
-	if before, err := os.ReadFile(file); err == nil && bytes.Equal(before, text) {
+	if before, err := bounded.ReadFile(file, bounded.StateFile); err == nil && bytes.Equal(before, text) {
 		return nil
 	}
 	return durable.WriteFile(file, text)

@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/trust"
 )
 
@@ -130,7 +131,7 @@ func (f *front) writeCertificates(name string, certificates []byte) (string, err
 		return "", err
 	}
 	file, text := filepath.Join(dir, trust.RunPrefix+name), slices.Concat(certificates, f.databaseCert)
-	if before, err := os.ReadFile(file); err == nil && bytes.Equal(before, text) { // a lasting front's programs may be reading it
+	if before, err := bounded.ReadFile(file, bounded.StateFile); err == nil && bytes.Equal(before, text) { // a lasting front's programs may be reading it
 		return file, nil
 	}
 	if err := os.WriteFile(file, text, 0o600); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/trust"
@@ -50,7 +51,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	p.summarize(e)
 	p.Proxy, p.Nodes, p.Outbound = e.Proxy, cluster.Addrs, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
-		bundle, err := os.ReadFile(cluster.BundleFile)
+		bundle, err := bounded.ReadFile(cluster.BundleFile, bounded.StateFile)
 		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e, cluster.Addrs, project)); err != nil {
 			return err
 		}

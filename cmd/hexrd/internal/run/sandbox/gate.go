@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/hexrdev/hexrd/internal/bounded"
 )
 
 const (
@@ -72,7 +74,7 @@ func (g *Gate) record(file string, services []string) {
 // refusals returns advice about what the gate noted.
 func (p *Plan) refusals() (advice []string) {
 	read := func(file string) []string {
-		text, _ := os.ReadFile(filepath.Join(p.Dir, file))
+		text, _ := bounded.ReadFile(filepath.Join(p.Dir, file), bounded.StateFile)
 		return distinct(strings.Fields(string(text)))
 	}
 	for _, service := range read(privateFile) {

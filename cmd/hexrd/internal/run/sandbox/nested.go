@@ -7,6 +7,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/bounded"
 )
 
 const (
@@ -40,7 +41,7 @@ func (p *Plan) offerNestedRuns(e program.Endpoints, nodes []string, project devp
 
 // FindOuter returns the sandbox around this process, or false if there is none with an identity.
 func FindOuter() (o Outer, found bool) {
-	text, err := os.ReadFile(devproject.SandboxLink + "/" + outerFile)
+	text, err := bounded.ReadFile(devproject.SandboxLink+"/"+outerFile, bounded.StateFile)
 	found = err == nil && json.Unmarshal(text, &o) == nil
 	return o, found
 }
