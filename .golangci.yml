@@ -116,11 +116,17 @@ linters:
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only fault, quiet and sleep"}
         beside a cluster:
-          files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!**/run/hide/request.go", "!$test"]
+          files: ["**/broker/*.go", "**/broker/*/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!**/run/hide/request.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/test/bench/internal/, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "they see what clients see"}
+        the agent's side:
+          files: ["**/broker/*/*.go", "**/broker/internal/**/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/run/hide/request.go", "!$test"]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd/broker$, desc: "broker holds keys; hide, which has them already, only rehearses with it"}
+            - {pkg: github.com/hexrdev/hexrd/broker/internal/tokens, desc: "it holds access tokens"}
+            - {pkg: github.com/hexrdev/hexrd/broker/internal/h2pool, desc: "it sends requests with keys"}
         hide:
           files: ["**/run/hide/request.go"]
           list-mode: lax

@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker/internal/tokens"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -21,7 +22,7 @@ const (
 	lastUsePause  = 6 * time.Second
 )
 
-var errSlowToken = unavailable("EXCHANGE", "your request was not sent, because the token endpoint or the cluster is slow to provide an access token: retry later")
+var errSlowToken = wire.Unavailable("EXCHANGE", "your request was not sent, because the token endpoint or the cluster is slow to provide an access token: retry later")
 
 // withAccessToken sets the value of a use to the access token that its secret is exchanged for. For a secret that is sent as it
 // is, the token is nil. The use is repeated if the secret changes meanwhile, so its target may change too.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -41,7 +42,7 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 	t.Parallel()
 	ca, cluster := testcluster.NewAuthority(t).CA, &counter{}
 	b := New(Config{Vault: cluster, CheckEvery: time.Hour})
-	checksAfter := func(token *parsedToken) int32 {
+	checksAfter := func(token *wire.Token) int32 {
 		tell(t, b, token)
 		return cluster.checks.Load()
 	}
@@ -80,7 +81,7 @@ func TestStrangersWait(t *testing.T) {
 				hangUp()
 			}
 			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/api.openai.com/v1/models", nil)
-			r.Header.Set(agentHeader, "token")
+			r.Header.Set(wire.AgentHeader, "token")
 			r.Header.Set("Authorization", "Bearer "+placeholder)
 			begin, w := time.Now(), httptest.NewRecorder()
 			New(Config{Vault: &counter{refusal: refusal}}).ServeHTTP(w, r)
@@ -96,7 +97,7 @@ func TestLongHostsCostNothing(t *testing.T) {
 	for _, host := range []string{strings.Repeat("\xff", 200), strings.Repeat("a", 254)} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
 		r.RequestURI = "/" + host + "/v1/"
-		r.Header.Set(agentHeader, "token")
+		r.Header.Set(wire.AgentHeader, "token")
 		r.Header.Set("Authorization", "Bearer "+placeholder)
 		w := httptest.NewRecorder()
 		New(Config{Vault: &counter{refusal: &client.Error{Code: codes.PermissionDenied}}}).ServeHTTP(w, r)
@@ -127,13 +128,13 @@ func TestTokenChecksWait(t *testing.T) {
 	}
 }
 
-func mint(t *testing.T, ca *dev.CA, life time.Duration) *parsedToken {
+func mint(t *testing.T, ca *dev.CA, life time.Duration) *wire.Token {
 	t.Helper()
 	token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
 	if err != nil {
 		t.Fatal(err)
 	}
-	svid, err := parseToken(token)
+	svid, err := wire.ParseToken(token)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,9 +142,9 @@ func mint(t *testing.T, ca *dev.CA, life time.Duration) *parsedToken {
 }
 
 // tell gives the broker a token as a front does, and returns the answer's status.
-func tell(t *testing.T, b *Broker, token *parsedToken) int {
+func tell(t *testing.T, b *Broker, token *wire.Token) int {
 	r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil), httptest.NewRecorder()
-	r.Header.Set(agentHeader, token.text)
+	r.Header.Set(wire.AgentHeader, token.Text)
 	b.ServeHTTP(w, r)
 	return w.Code
 }

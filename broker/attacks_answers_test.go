@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 // attackAnswers: the value is masked where a service repeats it, also in pieces, and no session is set.
@@ -56,7 +57,7 @@ func attackAnswers(t *testing.T, s *stage) {
 		_, _ = io.WriteString(w, base64.StdEncoding.EncodeToString([]byte(r.Header.Get("Authorization"))))
 	})
 	r := request(t, "GET", s.base+"/api.other.com/", "")
-	r.Header.Set("Authorization", Placeholder("basic"))
+	r.Header.Set("Authorization", wire.Placeholder("basic"))
 	if got := send(t, r); got.status != http.StatusOK || strings.Count(got.body, "*") < len(realKey) {
 		t.Errorf("Basic credentials in base64: %d %s", got.status, got.body)
 	}
@@ -116,7 +117,7 @@ func attackHangUp(t *testing.T, s *stage) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_, _ = fmt.Fprintf(conn, "GET /api.openai.com/v1/me HTTP/1.1\r\nHost: broker\r\nAuthorization: Bearer %s\r\n%s: %s\r\n\r\n", placeholder, agentHeader, token)
+	_, _ = fmt.Fprintf(conn, "GET /api.openai.com/v1/me HTTP/1.1\r\nHost: broker\r\nAuthorization: Bearer %s\r\n%s: %s\r\n\r\n", placeholder, wire.AgentHeader, token)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -153,7 +154,7 @@ func attackBlock(t *testing.T, s *stage) {
 func attackCrowd(t *testing.T, s *stage) {
 	crowded := *s
 	crowded.socket = s.startBroker(t, s.upstream)
-	base := crowded.startFront(t, agentPath, FrontConfig{})
+	base := crowded.startFront(t, agentPath, front.Config{})
 	ask := func() reply { return send(t, request(t, "GET", base+"/api.openai.com/v1/models", "")) }
 	var open []net.Conn
 	hold := func(connections int) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -34,7 +36,7 @@ func attackNeighbours(t *testing.T, s *stage) {
 	})
 	open := func(front, path, host string) (stream io.Reader, connection string) {
 		r := request(t, "GET", front+"/"+host+"/", "")
-		r.Header.Set("Authorization", Placeholder(path))
+		r.Header.Set("Authorization", wire.Placeholder(path))
 		resp, err := program.Do(r)
 		if err != nil || resp.StatusCode != http.StatusOK {
 			t.Fatal(resp, err)
@@ -42,7 +44,7 @@ func attackNeighbours(t *testing.T, s *stage) {
 		t.Cleanup(func() { _ = resp.Body.Close() })
 		return resp.Body, s.services.take()[0].From
 	}
-	rogue, neighbour := s.startFront(t, "/agent/acme/rogue/main", FrontConfig{}), s.startFront(t, "/agent/acme/neighbour/main", FrontConfig{})
+	rogue, neighbour := s.startFront(t, "/agent/acme/rogue/main", front.Config{}), s.startFront(t, "/agent/acme/neighbour/main", front.Config{})
 	blocked, own := open(rogue, "first", "api.openai.com")
 	_, again := open(rogue, "first", "api.openai.com")
 	_, otherSecret := open(rogue, "second", "api.openai.com")
@@ -51,7 +53,7 @@ func attackNeighbours(t *testing.T, s *stage) {
 	if (again == own) != (s.services.protocol == http2) || otherSecret == own || otherHost == own || otherAgent == own {
 		t.Errorf("connections: %s, again %s, another secret %s, host %s, agent %s", own, again, otherSecret, otherHost, otherAgent)
 	}
-	stalled := stallUpload(t, s, "/agent/acme/rogue/main", Placeholder("first"))
+	stalled := stallUpload(t, s, "/agent/acme/rogue/main", wire.Placeholder("first"))
 
 	if err := s.Operator.Block(t.Context(), "agent/acme/rogue"); err != nil {
 		t.Fatal(err)
@@ -79,7 +81,7 @@ func stallUpload(t *testing.T, s *stage, agent, placeholder string) io.Reader {
 	}
 	t.Cleanup(func() { _ = conn.Close() })
 	_, _ = fmt.Fprintf(conn, "POST /api.openai.com/ HTTP/1.1\r\nHost: broker\r\nAuthorization: %s\r\n%s: %s\r\n"+
-		"Expect: 100-continue\r\nContent-Length: 9\r\n\r\n", placeholder, agentHeader, token)
+		"Expect: 100-continue\r\nContent-Length: 9\r\n\r\n", placeholder, wire.AgentHeader, token)
 	reply := bufio.NewReader(conn)
 	if line, err := reply.ReadString('\n'); line != "HTTP/1.1 100 Continue\r\n" {
 		t.Fatalf("%q: %v", line, err)

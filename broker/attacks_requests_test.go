@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 // attackHost: one name, that of the URL, is judged, dialled, verified and sent, whatever else the request says.
@@ -26,18 +28,18 @@ func attackHost(t *testing.T, s *stage) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set(agentHeader, token)
+	r.Header.Set(wire.AgentHeader, token)
 	if got := sendBy(t, direct, r); got.status != http.StatusOK {
 		t.Fatalf("%d %s", got.status, got.body)
 	}
-	if seen := s.services.take()[0]; seen.Host != "api.openai.com" || seen.Header.Get("X-Forwarded-Host") != "" || seen.Header.Get(agentHeader) != "" {
+	if seen := s.services.take()[0]; seen.Host != "api.openai.com" || seen.Header.Get("X-Forwarded-Host") != "" || seen.Header.Get(wire.AgentHeader) != "" {
 		t.Errorf("the service got %v", seen)
 	}
 
 	// The broker verifies the name in the certificate also where the address was given to it.
 	s.put(t, "api-keys/unverified", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{bearer("unverified.example", "")}})
 	r = request(t, "GET", s.base+"/unverified.example/", "")
-	r.Header.Set("Authorization", "Bearer "+Placeholder("api-keys/unverified"))
+	r.Header.Set("Authorization", "Bearer "+wire.Placeholder("api-keys/unverified"))
 	got := send(t, r)
 	s.refused(t, "a certificate for another name", got, "UPSTREAM")
 	if got.status != http.StatusBadGateway {
@@ -50,7 +52,7 @@ func attackOtherHost(t *testing.T, s *stage) {
 		s.refused(t, url, send(t, request(t, "GET", s.base+url, "")), "UNBOUND")
 	}
 	r := request(t, "GET", s.base+"/api.openai.com/v1/models", "")
-	r.Header.Set("X-Key", Placeholder("api-keys/other"))
+	r.Header.Set("X-Key", wire.Placeholder("api-keys/other"))
 	s.refused(t, "two secrets", send(t, r), "TWO_SECRETS")
 	r = request(t, "GET", s.base+"/api.openai.com/v1/models", "")
 	r.Header.Del("Authorization")
@@ -94,7 +96,7 @@ func attackAddresses(t *testing.T, s *stage) {
 		u.ConnectTo, u.Private = map[string]string{"api.openai.com:443": address}, nil
 		other := *s
 		other.socket = s.startBroker(t, u)
-		base := other.startFront(t, agentPath, FrontConfig{})
+		base := other.startFront(t, agentPath, front.Config{})
 		s.refused(t, address, send(t, request(t, "GET", base+"/api.openai.com/v1/models", "")), "PRIVATE_ADDRESS")
 	}
 }
@@ -106,7 +108,7 @@ func attackOwnKey(t *testing.T, s *stage) {
 	s.put(t, "google", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Goog-Api-Key", "translation.googleapis.com", "")}})
 	r := request(t, "POST", s.base+"/translation.googleapis.com/upload?key="+own+"&%24key="+own+"&%5Bkey%5D="+own+"&+key="+own+
 		"&$httpHeaders=X-Goog-Api-Key:"+own+"&$httpMethod=DELETE&page=1", "data")
-	r.Header.Set("X-Note", Placeholder("google"))
+	r.Header.Set("X-Note", wire.Placeholder("google"))
 	for _, name := range []string{"Authorization", "Cookie", "X-Api-Key", "X-Goog-Api-Key", "X_Goog_Api_Key", "Deploy-Token"} {
 		r.Header[name] = []string{own}
 	}
@@ -119,7 +121,7 @@ func attackOwnKey(t *testing.T, s *stage) {
 	}
 	s.put(t, "maps", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: "translation.googleapis.com", Place: hexrv1.Place_QUERY, Name: "token"}}})
 	r = request(t, "GET", s.base+"/translation.googleapis.com/?TOKEN="+own, "")
-	r.Header.Set("Authorization", Placeholder("maps"))
+	r.Header.Set("Authorization", wire.Placeholder("maps"))
 	got := send(t, r)
 	if seen := s.services.take(); len(seen) != 1 || strings.Contains(seen[0].URI, own) {
 		t.Errorf("a service that ignores the case of a field's name got %v: %s", seen, got.body)
@@ -149,7 +151,7 @@ func attackPaths(t *testing.T, s *stage) {
 // attackFraming: each request is parsed and written anew, and agents share no connection to a service.
 func attackFraming(t *testing.T, s *stage) {
 	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&_METHOD=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
-	r.Header.Set("Authorization", Placeholder("api-keys/other"))
+	r.Header.Set("Authorization", wire.Placeholder("api-keys/other"))
 	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Original-Uri", "X-Forwarded-Uri", "X-Forwarded-Method", "X-Forwarded-Prefix", "X-Rewrite-Url", "Range", "Accept-Charset"}
 	for _, name := range changing {
 		r.Header[name] = []string{"DELETE"}

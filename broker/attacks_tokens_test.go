@@ -16,6 +16,8 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -55,7 +57,7 @@ func secretsByKind(t *testing.T) map[hexrv1.Exchange_Kind]string {
 
 func exchangedRequest(t *testing.T, base, path string) *http.Request {
 	r := request(t, http.MethodPost, base+"/api.other.com"+path, "")
-	r.Header.Set("Authorization", "Bearer "+Placeholder("exchanged"))
+	r.Header.Set("Authorization", "Bearer "+wire.Placeholder("exchanged"))
 	return r
 }
 
@@ -63,13 +65,13 @@ func exchangedRequest(t *testing.T, base, path string) *http.Request {
 func (s *stage) otherBroker(t *testing.T) string {
 	other := *s
 	other.socket = s.startBroker(t, s.upstream)
-	return other.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY"
+	return other.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY"
 }
 
 func attackMint(t *testing.T, s *stage) {
 	const access = "access-1234567890"
 	s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusCreated, map[string]string{"access_token": access, "token": access})
+		wire.WriteJSON(w, http.StatusCreated, map[string]string{"access_token": access, "token": access})
 	})
 	for kind, secret := range secretsByKind(t) {
 		s.putExchange(t, kind, secret)
@@ -94,7 +96,7 @@ func attackTokenEndpoint(t *testing.T, s *stage) {
 		for _, status := range []int{http.StatusTemporaryRedirect, http.StatusUnauthorized} {
 			s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Location", "https://api.openai.com/")
-				writeJSON(w, status, map[string]string{"error": realKey, "error_description": realKey, "message": realKey})
+				wire.WriteJSON(w, status, map[string]string{"error": realKey, "error_description": realKey, "message": realKey})
 			})
 			s.putExchange(t, kind, secret)
 			got, seen := send(t, exchangedRequest(t, s.base, "/")), s.services.take()
@@ -123,10 +125,10 @@ func (p *rotating) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.during()
 	}
 	if r.PostFormValue("refresh_token") != fmt.Sprint("refresh-", n) {
-		writeJSON(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
+		wire.WriteJSON(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
 		return
 	}
-	writeJSON(w, http.StatusOK, map[string]string{"access_token": fmt.Sprint("access-", n), "refresh_token": fmt.Sprint("refresh-", n+1)})
+	wire.WriteJSON(w, http.StatusOK, map[string]string{"access_token": fmt.Sprint("access-", n), "refresh_token": fmt.Sprint("refresh-", n+1)})
 }
 
 func attackRefreshRace(t *testing.T, s *stage) {

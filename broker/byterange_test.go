@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
@@ -85,7 +86,7 @@ func TestRangeBudget(t *testing.T) {
 		}
 		r := request(t, "GET", "http://broker/api.openai.com/v1/file", "")
 		r.Header.Set("Range", "bytes=1-")
-		r.Header.Set(agentHeader, token)
+		r.Header.Set(wire.AgentHeader, token)
 		resp, err := direct.RoundTrip(r)
 		if err != nil {
 			t.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -41,7 +43,7 @@ func TestWebSocketCountsOnce(t *testing.T) {
 	checks := &countedChecks{Client: s.Client(brokerPath)}
 	b := New(Config{Vault: checks, ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond})
 	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
-	s.base = s.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY"
+	s.base = s.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY"
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" {
 			echoLines(w)
@@ -62,7 +64,7 @@ func TestWebSocketCountsOnce(t *testing.T) {
 			t.Fatalf("the cap closed the WebSocket: %v", err)
 		}
 		r := request(t, "GET", s.base+"/api.openai.com/v1/x", "")
-		r.Header.Set("Authorization", Placeholder("api-keys/openai"))
+		r.Header.Set("Authorization", wire.Placeholder("api-keys/openai"))
 		if got := send(t, r).status; got != want && time.Now().UTC().Month() == month {
 			t.Errorf("a request beside the WebSocket got %d, want %d", got, want)
 		}

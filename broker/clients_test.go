@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -37,7 +39,7 @@ func testPaths(t *testing.T, s *stage) {
 		"/messages/%2E%2E/%2E%2E/admin": "", "/admin": "",
 	} {
 		r := request(t, "POST", s.base+"/api.anthropic.com"+sent, "")
-		r.Header.Set("Authorization", Placeholder("anthropic"))
+		r.Header.Set("Authorization", wire.Placeholder("anthropic"))
 		if got := send(t, r); want == "" {
 			s.refused(t, sent, got, "UNBOUND")
 		} else if seen := s.services.take(); len(seen) != 1 || seen[0].URI != want {
@@ -57,7 +59,7 @@ func testOAuthToken(t *testing.T, s *stage) {
 	} {
 		s.put(t, "claude", c.value, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("x-api-key", c.host, "/v1")}})
 		r := bare(t, s.base+"/"+c.host+"/v1/models")
-		r.Header.Set(c.sent, before[c.sent]+Placeholder("claude"))
+		r.Header.Set(c.sent, before[c.sent]+wire.Placeholder("claude"))
 		got := send(t, r)
 		seen := s.services.take()
 		if len(seen) != 1 || seen[0].Header.Get("Authorization")+seen[0].Header.Get("X-Api-Key") != before[c.want]+c.value {
@@ -73,7 +75,7 @@ func testUnbound(t *testing.T, s *stage) {
 	}
 	s.put(t, "plain", realKey, nil)
 	r := request(t, "GET", s.base+"/api.openai.com/v1", "")
-	r.Header.Set("Authorization", Placeholder("plain"))
+	r.Header.Set("Authorization", wire.Placeholder("plain"))
 	if got := send(t, r); !strings.Contains(got.body, "has no binding") {
 		t.Error(got.body)
 	}
@@ -86,18 +88,18 @@ func testDefaultKey(t *testing.T, s *stage) {
 	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey || strings.Contains(got.body, "for-maps") {
 		t.Errorf("the service got %v: %s", seen, got.body)
 	}
-	r.Header.Set("X-Goog-Api-Key", Placeholder("api-keys/other"))
+	r.Header.Set("X-Goog-Api-Key", wire.Placeholder("api-keys/other"))
 	s.refused(t, "the request's own placeholder", send(t, r), "UNBOUND")
 }
 
 // testWithTunnels checks that the front accepts TLS at its base URL, and asks git for credentials itself.
 func testWithTunnels(t *testing.T, s *stage) {
 	service := strings.Replace(s.services.address, "127.0.0.1", "localhost", 1)
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{service}})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{service}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := strings.TrimPrefix(s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")
+	address := strings.TrimPrefix(s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels}), "http://")
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}}
 	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(tunnels.Certificate())
 	for _, scheme := range []string{"http://", "https://"} {
@@ -108,7 +110,7 @@ func testWithTunnels(t *testing.T, s *stage) {
 	proxied := transport.Clone()
 	proxied.Proxy = http.ProxyURL(&url.URL{Scheme: "http", User: url.UserPassword("hexrd", "KEY"), Host: address})
 	r := request(t, "GET", "https://"+service+"/acme/shop.git/info/refs", "")
-	r.Header = http.Header{challengeHeader: {"basic"}}
+	r.Header = http.Header{"Hexr-Challenge": {"basic"}}
 	if got := sendBy(t, &http.Client{Transport: proxied}, r); got.status != http.StatusUnauthorized || got.header.Get("WWW-Authenticate") == "" {
 		t.Errorf("git's first request: %d %s", got.status, got.body)
 	}

@@ -6,10 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-
-	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/lazyregexp"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -21,40 +18,31 @@ type destination struct {
 	path string // as it is sent: judged byte for byte
 }
 
-func badURL(message string) error {
-	return &client.Error{Code: codes.InvalidArgument, Reason: "URL", Message: message}
-}
-
-var errRawPath = badURL("the URL's path has characters that must be percent-encoded")
-
-// hostAndPort bounds what goes to the cluster. ToLower makes three bytes of each that is no UTF-8, and the broker pays for those.
-var hostAndPort = lazyregexp.New(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
-
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
 	uri, query, _ := strings.Cut(uri, "?")
 	if _, err := url.ParseQuery(query); err != nil || strings.Contains(query, "#") { // services differ in how they read it, and net/http would drop such fields
-		return destination{}, badURL("the URL's query has a ;, a # or a % that must be percent-encoded")
+		return destination{}, wire.BadURL("the URL's query has a ;, a # or a % that must be percent-encoded")
 	}
 	rest, ok := strings.CutPrefix(uri, "/")
 	if !ok {
-		return destination{}, badURL("the URL's path must be /HOST/PATH, such as /api.openai.com/v1/models")
+		return destination{}, wire.BadURL("the URL's path must be /HOST/PATH, such as /api.openai.com/v1/models")
 	}
 	host, path, _ := strings.Cut(rest, "/")
-	if !hostAndPort.MatchString(host) {
-		return destination{}, badURL("the URL's path must begin with a host in ASCII, such as /api.openai.com/v1/models")
+	if !wire.HostAndPort.MatchString(host) {
+		return destination{}, wire.BadURL("the URL's path must begin with a host in ASCII, such as /api.openai.com/v1/models")
 	}
 	to := destination{host: strings.ToLower(host), port: 443, path: "/" + path}
 	if name, port, ok := strings.Cut(to.host, ":"); ok {
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || n == 0 {
-			return destination{}, badURL("the port after the host must be 1 to 65535")
+			return destination{}, wire.BadURL("the port after the host must be 1 to 65535")
 		}
 		to.host, to.port = name, uint32(n)
 	}
 	to.path = presets.Versioned(to.host, to.path) // before the cluster checks it
 	if u, err := to.url(); err != nil || u.EscapedPath() != to.path {
-		return destination{}, errRawPath
+		return destination{}, wire.ErrRawPath
 	}
 	return to, nil
 }

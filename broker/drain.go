@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hexrdev/hexrd/broker/internal/relay"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -14,7 +15,7 @@ const (
 	// drainTime is how long a busy broker keeps serving after it was told to stop.
 	drainTime = time.Minute
 	// withdrawnTime is how long it then serves the connections that it has. Fronts hold their new requests meanwhile, so withdrawnTime,
-	// shutdownTime and the next broker's start must fit into holdTime.
+	// ShutdownTime and the next broker's start must fit into HoldTime.
 	withdrawnTime = 5 * time.Second
 	// backlogTime lets the broker accept the connections that the kernel has queued.
 	backlogTime = 200 * time.Millisecond
@@ -61,7 +62,7 @@ func (a *activity) busy() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, since := range a.idleSince {
-		if since.IsZero() || time.Since(since) < 2*frontIdle {
+		if since.IsZero() || time.Since(since) < 2*relay.FrontIdle {
 			return true
 		}
 	}

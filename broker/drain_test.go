@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/internal/relay"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -110,14 +112,14 @@ func TestRestartLosesAndRepeatsNoRequest(t *testing.T) {
 
 func TestDrainWaitsAtMostAMinute(t *testing.T) {
 	for state, want := range map[http.ConnState]time.Duration{
-		http.StateClosed: 0, http.StateIdle: 2 * frontIdle, http.StateActive: time.Minute, http.StateHijacked: time.Minute,
+		http.StateClosed: 0, http.StateIdle: 2 * relay.FrontIdle, http.StateActive: time.Minute, http.StateHijacked: time.Minute,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, begin := New(Config{}), time.Now()
 			b.activity.note(&agentConn{}, state)
 			var served time.Duration
 			b.Drain(t.Context(), func() { served = time.Since(begin) })
-			if absent := time.Since(begin) - served + shutdownTime; served != want || absent >= holdTime {
+			if absent := time.Since(begin) - served + relay.ShutdownTime; served != want || absent >= front.HoldTime {
 				t.Errorf("with a connection that is %s, the broker serves for %s, and then keeps fronts waiting for %s", state, served, absent)
 			}
 		})

@@ -4,12 +4,15 @@ import (
 	"crypto/x509"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/broker/internal/h2pool"
+	"github.com/hexrdev/hexrd/broker/outbound"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -27,17 +30,22 @@ func TestAnswerBeforeAHangUp(t *testing.T) {
 	}
 	defer func() { _ = service.Close() }()
 	const host = "api.openai.com:443"
-	upstream := Upstream{ConnectTo: map[string]string{host: service.Address}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: x509.NewCertPool()}
+	upstream := outbound.Upstream{ConnectTo: map[string]string{host: service.Address}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: x509.NewCertPool()}
 	upstream.CAs.AppendCertsFromPEM(service.Certificate)
-	tunnels, err := NewTunnels(TunnelsConfig{Upstream: upstream})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{host}, Upstream: upstream})
 	if err != nil {
 		t.Fatal(err)
 	}
+	proxy := httptest.NewServer(front.New(front.Config{Key: "KEY", Tunnels: tunnels}))
+	defer proxy.Close()
+	direct := proxyClient(t, tunnels, proxy.URL, "KEY").Transport
 	pool, body := New(Config{Upstream: upstream}).services, strings.Repeat("x", 1<<20)
 	for i := range 40 {
 		brokered := pool.For(h2pool.Key{Agent: strconv.Itoa(i), Service: host}) // its first request offers HTTP/2, and its second does not
-		for n, transport := range []http.RoundTripper{brokered, brokered, tunnels.transport(&http.Request{})} {
-			if got := sendOnce(transport, request(t, "POST", "https://api.openai.com/", body)); got.body != "slow down" {
+		for n, transport := range []http.RoundTripper{brokered, brokered, direct} {
+			r := request(t, "POST", "https://api.openai.com/", body)
+			r.Header.Del("Authorization")
+			if got := sendOnce(transport, r); got.body != "slow down" {
 				t.Errorf("request %d of round %d: %d %v", n, i, got.status, got.err)
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -59,7 +61,7 @@ func TestCloudRoles(t *testing.T) {
 	service := &exchanger{keys: s.issuer(t)}
 	s.services.answers(t, service.ServeHTTP)
 	s.socket = s.startBroker(t, s.services.upstream())
-	s.base = s.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY"
+	s.base = s.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY"
 	role := func(provider, account string, more ...string) *hexrv1.CloudRole {
 		r := &hexrv1.CloudRole{Provider: provider, Settings: map[string]string{"service_account_id": account}}
 		for _, name := range more {
@@ -80,7 +82,7 @@ func TestCloudRoles(t *testing.T) {
 		t.Helper()
 		r := request(t, http.MethodPost, s.base+url, "{}")
 		r.Header.Del("Authorization")
-		r.Header.Set(header, Placeholder(path))
+		r.Header.Set(header, wire.Placeholder(path))
 		return send(t, r)
 	}
 	for range 3 {
@@ -98,7 +100,7 @@ func TestCloudRoles(t *testing.T) {
 		t.Errorf("a role that the service refuses: %d %s", got.status, got.body)
 	}
 	const pod = "/ns/acme/sa/bot"
-	s.base = s.startFront(t, pod, FrontConfig{Key: "KEY"}) + "/KEY"
+	s.base = s.startFront(t, pod, front.Config{Key: "KEY"}) + "/KEY"
 	for _, step := range []struct {
 		rule   *hexrv1.IdentityRule
 		reason string

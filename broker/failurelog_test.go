@@ -16,6 +16,8 @@ import (
 
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -55,11 +57,11 @@ func TestBrokerLogsReasonCodes(t *testing.T) {
 	s, log := newStage(t), &loggedLines{}
 	b := New(Config{Vault: s.Client(brokerPath), ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond, Logger: log.logger()})
 	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
-	base := s.startFront(t, agentPath, FrontConfig{}) + "/api.openai.com"
+	base := s.startFront(t, agentPath, front.Config{}) + "/api.openai.com"
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/v1/error":
-			w.Header().Set(errorHeader, "private")
+			w.Header().Set(wire.ErrorHeader, "private")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		case "/v1/half":
@@ -110,7 +112,7 @@ func TestSidecarLogsItsFrontsRefusals(t *testing.T) {
 	t.Parallel()
 	log := &loggedLines{}
 	sidecar := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(ctx context.Context, l net.Listener) error {
-		return New(Config{ID: "broker", Logger: log.logger()}).ServeFront(ctx, l, FrontConfig{Token: func(context.Context, string) (string, error) { return "", errors.New("private") }})
+		return New(Config{ID: "broker", Logger: log.logger()}).ServeFront(ctx, l, front.Config{Token: func(context.Context, string) (string, error) { return "", errors.New("private") }})
 	})
 	send(t, request(t, "GET", "http://"+sidecar+"/api.openai.com/v1", ""))
 	log.expect(t, `"requests refused" reason=NO_TOKEN count=1`)

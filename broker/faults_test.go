@@ -21,6 +21,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/hexrdev/hexrd/broker/front"
 )
 
 const (
@@ -222,7 +224,7 @@ func (c *trial) connectThrough(s *stage) {
 	}
 	own := *s
 	own.socket = s.startBroker(c.t, upstream)
-	c.call = c.overHTTP(&http.Transport{}, own.startFront(c.t, agentPath, FrontConfig{})+"/api.openai.com")
+	c.call = c.overHTTP(&http.Transport{}, own.startFront(c.t, agentPath, front.Config{})+"/api.openai.com")
 }
 
 func (c *trial) grpcOptions() []grpc.DialOption {

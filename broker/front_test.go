@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -60,17 +61,17 @@ func FuzzFrontAndBrokerAgree(f *testing.F) {
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = b.Serve(f.Context(), between) })
 	f.Cleanup(serving.Wait)
-	role := func(agent string) FrontConfig {
+	role := func(agent string) front.Config {
 		token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agent), []string{"broker"}, 24*time.Hour)
-		return FrontConfig{
+		return front.Config{
 			Dial: between.DialContext, Broker: "broker", Key: "KEY",
 			Token: func(context.Context, string) (string, error) { return token, err },
 			Allow: func(path string) error { allowed.Store(use{token, path}); return nil },
 		}
 	}
 	cfg := role(agentPath)
-	cfg.Roles = map[string]FrontConfig{"tag": role("/agent/acme/bot/writer")}
-	front := NewFront(cfg)
+	cfg.Roles = map[string]front.Config{"tag": role("/agent/acme/bot/writer")}
+	front := front.New(cfg)
 	try := func(uri, headers string) (atFront, atBroker use) {
 		allowed.Store(use{})
 		asked.Store(use{})

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
 )
 
 func TestBaseURLOpensOneService(t *testing.T) {
@@ -12,8 +13,10 @@ func TestBaseURLOpensOneService(t *testing.T) {
 	for _, path := range []string{"a", "b"} { // two services at one gateway
 		s.put(t, path, otherKey, &hexrv1.Binding{Targets: []*hexrv1.Target{bearer("api.other.com", "")}})
 	}
-	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", BaseURLs: []BaseURL{
-		{"OPENAI", "api.openai.com", nil}, {"A", "api.other.com", []string{"a"}}, {"B", "api.other.com:443", []string{"b"}},
+	address := s.startFront(t, agentPath, front.Config{Key: "KEY", BaseURLs: []front.BaseURL{
+		{Key: "OPENAI", Host: "api.openai.com"},
+		{Key: "A", Host: "api.other.com", Secrets: []string{"a"}},
+		{Key: "B", Host: "api.other.com:443", Secrets: []string{"b"}},
 	}})
 	for path, reason := range map[string]string{
 		"/OPENAI/api.openai.com/v1/x?" + placeholder:       "",

@@ -1,24 +1,20 @@
 package broker
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/hexrdev/hexrd/broker/internal/postgres"
+	"github.com/hexrdev/hexrd/broker/front"
 )
 
 type reportedLines chan string
@@ -31,11 +27,11 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 	distrustful := s.upstream
 	distrustful.CAs = x509.NewCertPool()
 	s.socket = s.startBroker(t, distrustful)
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: distrustful})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: distrustful})
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, Failed: lines.add})
+	front := s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels, Failed: lines.add})
 	through := proxyClient(t, tunnels, front, "KEY")
 	for _, c := range []struct{ path, key, reason, remedy string }{
 		{"/private", placeholder, "UNBOUND", "hexrd put --broker"},
@@ -68,7 +64,7 @@ func TestRefusedDatabaseSessionsAreReportedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := make(reportedLines, 100)
-	newStage(t).startFront(t, agentPath, FrontConfig{Key: "private", Postgres: l, Failed: lines.add})
+	newStage(t).startFront(t, agentPath, front.Config{Key: "private", Postgres: l, Failed: lines.add})
 	for _, key := range []string{"stranger", "private", "private"} {
 		if _, err = pgconn.Connect(t.Context(), fmt.Sprintf("postgres://app:%s.%s@%s/shop?sslmode=disable", key, placeholder, l.Addr())); err == nil {
 			t.Fatal("an API key opened a database")
@@ -86,12 +82,12 @@ func TestRefusedDatabaseSessionsAreReportedOnce(t *testing.T) {
 
 func TestOnlyARejectedCertificateIsReported(t *testing.T) {
 	t.Parallel()
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{"api.openai.com:443"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	lines, served := make(reportedLines, 100), make(chan struct{}, 1)
-	front := NewFront(FrontConfig{Tunnels: tunnels, Failed: lines.add})
+	front := front.New(front.Config{Tunnels: tunnels, Failed: lines.add})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		front.ServeHTTP(w, r)
 		served <- struct{}{}
@@ -117,71 +113,5 @@ func TestOnlyARejectedCertificateIsReported(t *testing.T) {
 	}
 	if line := <-lines; !strings.Contains(line, "api.openai.com") || !strings.Contains(line, "SSL_CERT_FILE") {
 		t.Error(line)
-	}
-}
-
-func TestAbortedRequestIsNoFailure(t *testing.T) {
-	t.Parallel()
-	ctx, abort := context.WithCancel(t.Context())
-	defer abort()
-	NewFront(FrontConfig{
-		Dial:   func(context.Context) (net.Conn, error) { abort(); return nil, net.ErrClosed },
-		Failed: func(line string) { t.Error(line) },
-	}).forward(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), "/api.openai.com/v1", viaProxy)
-}
-
-func TestFailuresAreBoundedForEachReason(t *testing.T) {
-	lines := make(reportedLines, 200)
-	f := NewFront(FrontConfig{Failed: lines.add}).failures
-	for i := range 100 {
-		f.note(fmt.Sprint("host", i), "OTHER_HOST", "denied")
-	}
-	f.note("ann:password@host", "URL", "two\nlines")
-	if len(lines) != maxFailures+2 {
-		t.Fatalf("%d lines", len(lines))
-	}
-	for len(lines) > 0 {
-		if line := <-lines; strings.Contains(line, "password") || strings.Contains(line, "\n") {
-			t.Error(line)
-		}
-	}
-}
-
-func TestOnlyOutagesAreReportedAgain(t *testing.T) {
-	routes := map[string]func(*failures, error){
-		"the front": func(f *failures, err error) { f.refuse(t.Context(), httptest.NewRecorder(), "api.openai.com", err) },
-		"the broker": func(f *failures, err error) {
-			w := httptest.NewRecorder()
-			writeError(w, err)
-			f.noteRefusal(httptest.NewRequest("GET", "/", nil), "api.openai.com", &http.Response{StatusCode: w.Code, Header: w.Header(), Body: io.NopCloser(w.Body)})
-		},
-		"a database login": func(f *failures, err error) {
-			var refusal bytes.Buffer
-			postgres.WriteError(&refusal, err)
-			f.noteDatabase(placeholder, refusal.Bytes())
-		},
-	}
-	for name, fail := range routes {
-		for err, want := range map[error]int{errNoBroker: 20, errBrokenOff: 20, errTwoSecrets: 1} {
-			synctest.Test(t, func(t *testing.T) {
-				lines := 0
-				f := NewFront(FrontConfig{Failed: func(string) { lines++ }}).failures
-				for range 120 {
-					fail(f, err)
-					time.Sleep(10 * time.Second)
-				}
-				if lines != want {
-					t.Errorf("%s: %d lines in 20 minutes for %v", name, lines, err)
-				}
-			})
-		}
-	}
-}
-
-// Without the header, a front would take the error for the service's, and report nothing.
-func TestUnansweredCallHasAReason(t *testing.T) {
-	w := httptest.NewRecorder()
-	if writeError(w, unavailable("", "the connection to the node was lost")); w.Header().Get(errorHeader) != "UNAVAILABLE" {
-		t.Error(w.Header())
 	}
 }

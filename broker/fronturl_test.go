@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
@@ -22,16 +23,16 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 		"BASIC": {Lead: random, Targets: []*hexrv1.Target{basic("u", host)}},
 		"OLD":   {Targets: []*hexrv1.Target{bearer(host, "")}},
 	}
-	rules := map[string]URLRule{}
+	rules := map[string]front.URLRule{}
 	for path, b := range bindings {
 		s.put(t, path, otherKey, b)
-		rules[path] = URLRule{Targets: b.GetTargets(), Lead: b.GetLead()}
+		rules[path] = front.URLRule{Targets: b.GetTargets(), Lead: b.GetLead()}
 	}
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{host + ":443"}, DenyOthers: true})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{host + ":443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, URLRules: rules})
+	address := s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels, URLRules: rules})
 	fetcher := proxyClient(t, tunnels, address, "KEY")
 	direct := &http.Transport{DisableKeepAlives: true}
 	fetcher.Transport.(*http.Transport).RegisterProtocol("http", direct)
@@ -69,36 +70,6 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 	inHeader.Header.Set("Authorization", "Bearer hexr~CHAT")
 	s.served(t, "in a header", sendBy(t, fetcher, inHeader))
 	s.served(t, "at a base URL", send(t, bare(t, address+"/KEY/"+host+"/bothexr~BOT/getMe")))
-}
-
-func TestURLRulesWithoutALead(t *testing.T) {
-	const gemini, other = "generativelanguage.googleapis.com", "api.other.com"
-	rules := urlRules{
-		"HEADER": {Targets: []*hexrv1.Target{bearer(other, "")}},
-		"QUERY":  {Targets: []*hexrv1.Target{{Host: other, Place: hexrv1.Place_QUERY, Name: "k"}, bearer("b.test", "")}},
-		"BOT":    {Targets: []*hexrv1.Target{inSegment("", "bot")}},
-		"GEMINI": {Targets: []*hexrv1.Target{inHeader("x-goog-api-key", gemini, "")}},
-		"STRIPE": {Targets: []*hexrv1.Target{bearer("api.stripe.com", "")}},
-		"ANY":    {Guessable: true},
-	}
-	for url, accepted := range map[string]bool{
-		other + "/?x=hexr~HEADER": false, other + "/hexr~HEADER": false, "u:hexr~HEADER@" + other: false, other + "/?x=hexr~HEADER~~": false,
-		other + "/?x=hexr~HEADER~~tag": true, other + "/?x=hexr~ANY": true, other + "/?x=hexr~UNKNOWN": false,
-		other + "/?k=hexr%7EQUERY": true, other + "/?x=hexr~QUERY": false, "b.test/?k=hexr~QUERY": false,
-		other + "/bothexr~BOT/getMe": true, other + "/?x=hexr~BOT": false,
-		gemini + "/?key=hexr~GEMINI": true, gemini + "/?x=hexr~GEMINI": false, gemini + "/?key=hexr~HEADER": false,
-		"hexr~STRIPE:@api.stripe.com": true, "api.stripe.com/?x=hexr~STRIPE": false,
-	} {
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+url, nil)
-		if password, _ := r.URL.User.Password(); r.URL.User != nil {
-			r.SetBasicAuth(r.URL.User.Username(), password)
-		}
-		for _, via := range []entrance{viaProxy, viaBaseURL} {
-			if err := rules.check(r, r.URL.Host+":443", via); (err == nil) != accepted {
-				t.Errorf("%s via %d: %v", url, via, err)
-			}
-		}
-	}
 }
 
 // served wants that one request reached a service.

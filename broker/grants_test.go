@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -20,7 +22,7 @@ func TestNewClientSecretKeepsTheGrant(t *testing.T) {
 	s, p := newStage(t), new(rotating)
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == tokenPath && r.PostFormValue("client_secret") != "new" {
-			writeJSON(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
+			wire.WriteJSON(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
 			return
 		}
 		p.ServeHTTP(w, r)
@@ -61,7 +63,7 @@ func TestGrantSurvivesAnEditOfTheBrokersRule(t *testing.T) {
 	}}
 	s.services.answers(t, p.ServeHTTP)
 	s.putGrant(t, credential.Grant{RefreshToken: "refresh-1"})
-	send(t, exchangedRequest(t, edited.startFront(t, agentPath, FrontConfig{Broker: rule.GetId()}), "/"))
+	send(t, exchangedRequest(t, edited.startFront(t, agentPath, front.Config{Broker: rule.GetId()}), "/"))
 	testcluster.Until(t, "the commit", func() bool { return len(s.Granted("rotate.commit")) == 1 })
 	if got := send(t, exchangedRequest(t, s.base, "/")); got.status != http.StatusOK || p.refreshes.Load() != 1 {
 		t.Errorf("got %v after %d refreshes", got, p.refreshes.Load())

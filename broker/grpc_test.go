@@ -22,6 +22,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -33,7 +36,7 @@ const (
 )
 
 // serveGRPC starts a real gRPC server that answers every method, and returns the way to it.
-func (s *stage) serveGRPC(t *testing.T, answer func(grpc.ServerStream) error) Upstream {
+func (s *stage) serveGRPC(t *testing.T, answer func(grpc.ServerStream) error) outbound.Upstream {
 	t.Helper()
 	pair, err := certpem.SelfSigned(x509.Certificate{DNSNames: []string{"api.openai.com"}, NotAfter: time.Now().Add(time.Hour)}, nil)
 	if err != nil {
@@ -53,23 +56,23 @@ func (s *stage) serveGRPC(t *testing.T, answer func(grpc.ServerStream) error) Up
 
 // dialGRPC starts a broker and a front, and returns a real client that uses the front as its proxy. The front has a sandbox's
 // tunnels, which check addresses.
-func (s *stage) dialGRPC(t *testing.T, upstream Upstream, options ...grpc.DialOption) *grpc.ClientConn {
+func (s *stage) dialGRPC(t *testing.T, upstream outbound.Upstream, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{grpcHost}, Upstream: upstream, Sandbox: true})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{grpcHost}, Upstream: upstream, Sandbox: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	tunnels.Reaches = func(service string) bool { return service == grpcHost }
 	own := *s
 	own.socket = s.startBroker(t, upstream)
-	front := strings.TrimPrefix(own.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")
+	front := strings.TrimPrefix(own.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels}), "http://")
 	connect := func(ctx context.Context, to string) (net.Conn, error) {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", front)
 		if err != nil {
 			return nil, err
 		}
 		_, _ = fmt.Fprintf(conn, "CONNECT %s HTTP/1.1\r\nProxy-Authorization: Basic %s\r\n\r\n", to, base64.StdEncoding.EncodeToString([]byte("hexrd:KEY")))
-		_, err = bufio.NewReader(conn).Discard(len("HTTP/1.1 " + established + "\r\n\r\n"))
+		_, err = bufio.NewReader(conn).Discard(len("HTTP/1.1 200 Connection established\r\n\r\n"))
 		return conn, err
 	}
 	roots := x509.NewCertPool()
@@ -199,13 +202,13 @@ func TestGRPCRefusals(t *testing.T) {
 		message     string
 	}{
 		{"/v2/100%C3%A9", placeholder, codes.PermissionDenied, "POST https://api.openai.com/v2/100%C3%A9 was refused"},
-		{grpcMethod, Placeholder("missing"), codes.NotFound, "(NOT_FOUND)"},
-		{grpcMethod, placeholder + " " + Placeholder("api-keys/other"), codes.InvalidArgument, errTwoSecrets.Message},
+		{grpcMethod, wire.Placeholder("missing"), codes.NotFound, "(NOT_FOUND)"},
+		{grpcMethod, placeholder + " " + wire.Placeholder("api-keys/other"), codes.InvalidArgument, wire.ErrTwoSecrets.Message},
 		{grpcMethod, placeholder, codes.PermissionDenied, "(PRIVATE_ADDRESS)"},
-		{grpcMethod, "a-readable-key", codes.PermissionDenied, errReachPrivate.Message},
+		{grpcMethod, "a-readable-key", codes.PermissionDenied, "the host resolves to a private address"},
 	} {
 		_, err := invoke(t, conn, c.method, c.key)
-		if got := status.Convert(err); got.Code() != c.code || !strings.HasPrefix(got.Message(), errorPrefix) || !strings.Contains(got.Message(), c.message) {
+		if got := status.Convert(err); got.Code() != c.code || !strings.HasPrefix(got.Message(), wire.ErrorPrefix) || !strings.Contains(got.Message(), c.message) {
 			t.Errorf("%s with %s: %v", c.method, c.key, err)
 		}
 	}

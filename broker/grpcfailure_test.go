@@ -13,11 +13,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/hexrdev/hexrd/broker/outbound"
 	"github.com/hexrdev/hexrd/internal/certpem"
 )
 
 // serveResets starts a service that resets each stream with the next of these codes.
-func (s *stage) serveResets(t *testing.T, resets <-chan h2.ErrCode) Upstream {
+func (s *stage) serveResets(t *testing.T, resets <-chan h2.ErrCode) outbound.Upstream {
 	t.Helper()
 	pair, err := certpem.SelfSigned(x509.Certificate{DNSNames: []string{"api.openai.com"}, NotAfter: time.Now().Add(time.Hour)}, nil)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 var (
@@ -15,7 +16,7 @@ var (
 
 	// controlledHeaders are those that the broker or net/http sets, removes or relies on. A name without a dash, such as Host,
 	// has no other spelling, and needs no entry.
-	controlledHeaders = slices.Concat(keyHeaders, unsent, []string{
+	controlledHeaders = slices.Concat(wire.KeyHeaders, unsent, []string{
 		"Content-Length", "Content-Range", "Content-Type",
 		"Content-Encoding", "Transfer-Encoding", "Grpc-Encoding", "Grpc-Accept-Encoding",
 		"Keep-Alive", "Http2-Settings", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection",

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 func TestHeaderNamesWithPunctuation(t *testing.T) {
@@ -16,7 +17,7 @@ func TestHeaderNamesWithPunctuation(t *testing.T) {
 		Transfer_Encoding Accept_Encoding grpc_accept_encoding X-HTTP_Method.Override keep_alive Proxy_Authorization
 		X_Forwarded_For x.forwarded.host Hexr_Agent_Token a~b a_b!c
 		SCRIPT_NAME script.name PATH_INFO Path.Info REMOTE_USER remote.user`)
-	for _, name := range slices.Concat(keyHeaders, unsent) {
+	for _, name := range slices.Concat(wire.KeyHeaders, unsent) {
 		dropped = append(dropped, strings.ReplaceAll(name, "-", "_"))
 	}
 	overBothProtocols(t, func(t *testing.T, s *stage) {
@@ -26,7 +27,7 @@ func TestHeaderNamesWithPunctuation(t *testing.T) {
 			for _, name := range slices.Concat(kept, dropped) {
 				r.Header[name] = []string{"mine"}
 			}
-			r.Header.Set("My_note", Placeholder("own"))
+			r.Header.Set("My_note", wire.Placeholder("own"))
 			if got := send(t, r); got.status != http.StatusOK {
 				t.Fatalf("%d %s", got.status, got.body)
 			}

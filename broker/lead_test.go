@@ -49,9 +49,3 @@ func TestStalePlaceholderIsRefused(t *testing.T) {
 	s.put(t, "KEY", otherKey, &hexrv1.Binding{Targets: targets}) // a container's front makes up a lead for such a key
 	works(firstLead + "hexr~KEY")
 }
-
-func TestKeyInBodyKeepsItsLead(t *testing.T) {
-	if got, _ := cutPlaceholder([]byte(`{"k": "tvly-`+firstLead+`hexr~a"}`), "k"); got != firstLead+"hexr~a" {
-		t.Errorf("got %q", got)
-	}
-}

@@ -8,6 +8,9 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/hexrdev/hexrd/broker/internal/failurelog"
+	"github.com/hexrdev/hexrd/broker/internal/relay"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -24,7 +27,7 @@ var errCrowded = &client.Error{Code: codes.ResourceExhausted, Reason: "TOO_MANY_
 type agentListener struct {
 	net.Listener
 	activity *activity
-	log      *failureLog
+	log      *failurelog.Log
 
 	mu   sync.Mutex
 	open map[uint32]int // by user
@@ -53,10 +56,10 @@ func (l *agentListener) Accept() (net.Conn, error) {
 // refuseSurplus answers the requests beyond a user's limit. A front's own calls pass, since they keep its running requests alive.
 func (l *agentListener) refuseSurplus(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn := r.Context().Value(connKey{}).(*agentConn)
+		conn := r.Context().Value(relay.ConnKey{}).(*agentConn)
 		if conn.surplus && l.count(conn.user, 0) > maxConnections && r.RequestURI != "/" {
-			l.log.refused(errCrowded)
-			writeError(w, errCrowded)
+			l.log.Refused(errCrowded)
+			wire.WriteError(w, errCrowded)
 			return
 		}
 		next.ServeHTTP(w, r)

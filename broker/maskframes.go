@@ -3,6 +3,8 @@ package broker
 import (
 	"encoding/binary"
 	"net/http"
+
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 // frames follows the length prefixes of gRPC's messages or AWS's events. The mask does not hold back the last word of a frame:
@@ -17,7 +19,7 @@ type frames struct {
 
 func framesOf(h http.Header) frames {
 	switch {
-	case isGRPC(h):
+	case wire.IsGRPC(h):
 		return frames{prefixSize: 5}
 	case h.Get("Content-Type") == "application/vnd.amazon.eventstream":
 		return frames{prefixSize: 4, counted: 4}

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
@@ -20,7 +22,7 @@ func TestPresetsAdmitMCPAndGRPC(t *testing.T) {
 		upstream.ConnectTo[host+":443"] = s.services.address
 	}
 	s.socket = s.startBroker(t, upstream)
-	base := s.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY/"
+	base := s.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY/"
 	for _, c := range []struct{ preset, method, url, header, before string }{
 		{"stripe", "POST", "mcp.stripe.com/", "Authorization", "Bearer "},
 		{"github", "POST", "api.githubcopilot.com/mcp/", "Authorization", "Bearer "},
@@ -35,7 +37,7 @@ func TestPresetsAdmitMCPAndGRPC(t *testing.T) {
 		preset, _ := presets.FindPublic(c.preset)
 		s.put(t, c.preset, realKey, preset.Binding())
 		r := request(t, c.method, base+c.url, "")
-		r.Header.Set("Authorization", "Bearer "+Placeholder(c.preset))
+		r.Header.Set("Authorization", "Bearer "+wire.Placeholder(c.preset))
 		if got := send(t, r); c.header == "" {
 			s.refused(t, c.url, got, "UNBOUND")
 		} else if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get(c.header) != c.before+realKey || strings.Contains(seen[0].URI, "hexr") {

@@ -8,25 +8,26 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
-var errFromPage = &client.Error{Code: codes.PermissionDenied, Reason: errStranger.Reason,
+var errFromPage = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY",
 	Message: "its Origin or Sec-Fetch-Site header says that it comes from another site's page"}
 
-// rehearse implements tap.Request.Rehearse. It takes the steps of Front.forward and Broker.ServeHTTP, except those that need the
-// cluster or the service.
-func rehearse(r *http.Request, path string, used client.Used) (_ tap.Call, err error) {
-	if fromOtherOrigin(r, "https://"+r.Host) {
+// Rehearse applies the rules of fronts and brokers to a request for /HOST[:PORT]/PATH with a placeholder, as if the cluster had
+// answered with used. It sends nothing, and reads no body. Its error is the refusal, which quotes nothing of the request.
+func Rehearse(r *http.Request, path string, used client.Used) (_ tap.Call, err error) {
+	if wire.FromOtherOrigin(r, "https://"+r.Host) {
 		return tap.Call{}, errFromPage
 	}
 	r = r.Clone(r.Context())
-	if r.URL, err = brokerURL(path, r.URL.RawQuery); err != nil {
+	if r.URL, err = wire.BrokerURL(path, r.URL.RawQuery); err != nil {
 		return tap.Call{}, err
 	}
 	r.RequestURI, r.Body = r.URL.RequestURI(), nil
-	announcePathSecret(r)
+	wire.AnnouncePathSecret(r)
 	to, _, part, err := parseRequest(r)
 	if err != nil {
 		return tap.Call{}, err

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/internal/relay"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -46,7 +48,7 @@ func TestFrontRepeatsNothingThatABrokerDropped(t *testing.T) {
 	t.Parallel()
 	var dropped atomic.Int32
 	broker := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(ctx context.Context, l net.Listener) error {
-		return serve(ctx, l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		return relay.Serve(ctx, l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/api.openai.com/drop" {
 				dropped.Add(1)
 				panic(http.ErrAbortHandler)
@@ -54,7 +56,7 @@ func TestFrontRepeatsNothingThatABrokerDropped(t *testing.T) {
 		}))
 	})
 	ca := testcluster.NewAuthority(t).CA
-	front := serveUntilEnd(t, "tcp", "127.0.0.1:0", NewFront(FrontConfig{
+	front := serveUntilEnd(t, "tcp", "127.0.0.1:0", front.New(front.Config{
 		Broker: "spiffe://hexr.cloud" + brokerPath,
 		Dial:   func(ctx context.Context) (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "tcp", broker) },
 		Token: func(_ context.Context, audience string) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/broker/internal/replay"
 	"github.com/hexrdev/hexrd/internal/testpace"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
@@ -29,7 +30,7 @@ func TestRefusedTokenIsReplaced(t *testing.T) {
 		"streamed": {io.MultiReader(strings.NewReader("x")), http.StatusServiceUnavailable},
 	} {
 		wrong := "-other"
-		front := serveUntilEnd(t, "tcp", "127.0.0.1:0", NewFront(FrontConfig{
+		front := serveUntilEnd(t, "tcp", "127.0.0.1:0", front.New(front.Config{
 			Dial: func(ctx context.Context) (net.Conn, error) { return unixsocket.Dial(ctx, s.socket) },
 			Token: func(_ context.Context, audience string) (string, error) {
 				audience, wrong = audience+wrong, ""

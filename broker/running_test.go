@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,9 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/internal/relay"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -34,7 +38,7 @@ func (c *countedChecks) CheckUse(ctx context.Context, token string, receipts []s
 func openStream(t *testing.T, url, path string) (cut func() bool) {
 	t.Helper()
 	r := request(t, "GET", url, "")
-	r.Header.Set("Authorization", Placeholder(path))
+	r.Header.Set("Authorization", wire.Placeholder(path))
 	resp, err := program.Do(r) //nolint:bodyclose // the reader below does
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatal(resp, err)
@@ -61,7 +65,7 @@ func TestUsesEndWithTheirSecretOrAgent(t *testing.T) {
 	checks, provisioner := &countedChecks{Client: s.Client(brokerPath)}, s.Client("/hexr/provisioner/acme/ci")
 	b := New(Config{Vault: checks, ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond})
 	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
-	s.base = s.startFront(t, "/ns/acme/sa/bot", FrontConfig{Key: "KEY"}) + "/KEY"
+	s.base = s.startFront(t, "/ns/acme/sa/bot", front.Config{Key: "KEY"}) + "/KEY"
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" {
 			echoLines(w)
@@ -99,7 +103,7 @@ func TestUsesEndWithTheirSecretOrAgent(t *testing.T) {
 type expiries struct{ Vault }
 
 func (expiries) CheckUse(_ context.Context, token string, _ []string) (map[string]error, error) {
-	if svid, err := parseToken(token); err == nil && time.Now().Before(svid.Expiry) {
+	if svid, err := wire.ParseToken(token); err == nil && time.Now().Before(svid.Expiry) {
 		return nil, nil
 	}
 	return nil, client.ErrUnauthenticated
@@ -111,8 +115,19 @@ func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, between, begin := New(Config{Vault: expiries{}}), bufconn.Listen(64<<10), time.Now()
 		var tasks sync.WaitGroup
+		t.Cleanup(b.agents.checks.Wait)
 		t.Cleanup(tasks.Wait)
-		tasks.Go(func() { _ = b.Serve(t.Context(), between) })
+		fronts := make(chan string) // of requests, which stay open
+		tasks.Go(func() {
+			_ = relay.Serve(t.Context(), between, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.RequestURI == "/" {
+					b.ServeHTTP(w, r)
+					return
+				}
+				fronts <- wire.TakeEnvelope(r).Front
+				<-r.Context().Done()
+			}))
+		})
 		run := func(front string, life time.Duration) context.Context {
 			ctx, use := b.agents.enter(t.Context(), mint(t, ca, life), front, "")
 			t.Cleanup(use.leave)
@@ -120,18 +135,21 @@ func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
 		}
 		// start runs a front that gets tokens of a minute until the deadline. They replace one of an hour.
 		start := func(until time.Duration) context.Context {
-			f := NewFront(FrontConfig{
+			f := front.New(front.Config{
 				Broker: "broker", Dial: between.DialContext,
 				Token: func(context.Context, string) (string, error) {
 					if time.Since(begin) > until {
 						return "", errors.New("no identity")
 					}
-					return mint(t, ca, time.Minute).text, nil
+					return mint(t, ca, time.Minute).Text, nil
 				},
 			})
-			f.running.Add(1)
 			tasks.Go(func() { _ = f.Serve(t.Context(), bufconn.Listen(1)) })
-			return run(f.id, time.Hour)
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/api.openai.com/", nil)
+			r.Host = "localhost"
+			r.Header.Set("Authorization", placeholder)
+			tasks.Go(func() { f.ServeHTTP(httptest.NewRecorder(), r) })
+			return run(<-fronts, time.Hour)
 		}
 		revoked, twin := start(time.Second), start(time.Hour)
 		<-revoked.Done()

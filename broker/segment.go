@@ -9,13 +9,10 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 )
-
-// pathSecretHeader repeats a placeholder that a request has only in its path. The broker never takes a secret's name from the path
-// itself, so it uses only names that the front has checked against --only and roles.
-const pathSecretHeader = "Hexr-Path-Secret" //nolint:gosec // a header's name
 
 var (
 	errNotInPath = &client.Error{Code: codes.PermissionDenied, Reason: "UNBOUND",
@@ -26,22 +23,12 @@ var (
 			"(that needs the key: see docs/leaving.md)"}
 )
 
-// announcePathSecret sets pathSecretHeader in a request that leaves the front.
-func announcePathSecret(out *http.Request) {
-	if len(secretsInFields(out)) > 0 {
-		return
-	}
-	for _, path := range secretsIn(out.URL.Path) {
-		out.Header.Add(pathSecretHeader, Placeholder(path))
-	}
-}
-
 // placeInPath returns the destination of a request that the cluster has allowed, and the part of the value that the service gets.
 // For a PATH target, the destination then contains that key, and must appear in no error.
 func placeInPath(r *http.Request, to destination, used client.Used) (destination, client.Value, error) {
 	t := used.Target
 	if t.GetPlace() != hexrv1.Place_PATH {
-		if r.Header.Get(pathSecretHeader) != "" {
+		if r.Header.Get(wire.PathSecretHeader) != "" {
 			return to, client.Value{}, errNotInPath
 		}
 		return to, used.Value, nil
@@ -51,8 +38,8 @@ func placeInPath(r *http.Request, to destination, used client.Used) (destination
 		return to, client.Value{}, errOtherURL
 	}
 	segments := strings.Split(strings.TrimPrefix(to.path, t.GetPrefix()+"/"), "/")
-	if !slices.Equal(secretsInField(segments[0]), secretsInFields(r)) {
-		return to, client.Value{}, errTwoSecrets
+	if !slices.Equal(wire.SecretsInField(segments[0]), wire.SecretsInFields(r)) {
+		return to, client.Value{}, wire.ErrTwoSecrets
 	}
 	segments[0] = t.GetBefore() + url.PathEscape(key)
 	to.path = t.GetPrefix() + "/" + strings.Join(segments, "/")

@@ -14,6 +14,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/internal/relay"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -75,11 +78,11 @@ func routesTo(t *testing.T, protocol string, h http.Handler) (direct, byBase, by
 	upstream.ConnectTo["api.openai.com:443"], upstream.CAs = service.Address, upstream.CAs.Clone()
 	upstream.CAs.AppendCertsFromPEM(service.Certificate)
 	s.socket = s.startBroker(t, upstream)
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
+	front := s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels})
 	proxied := proxyClient(t, tunnels, front, "KEY").Transport.(*http.Transport)
 	proxied.DisableKeepAlives = false
 	trusting := &tls.Config{RootCAs: upstream.CAs, ServerName: "api.openai.com"}
@@ -113,7 +116,7 @@ func TestSoak(t *testing.T) {
 // soak sends n requests in a row.
 func (route soakRoute) soak(t *testing.T, caller uint64, n int) {
 	transport := route.transport.Clone()
-	transport.DialContext = keepingEarlyAnswers((&net.Dialer{}).DialContext) // or this client would lose some itself
+	transport.DialContext = relay.KeepingEarlyAnswers((&net.Dialer{}).DialContext) // or this client would lose some itself
 	defer transport.CloseIdleConnections()
 	random := rand.New(rand.NewPCG(*soakSeed, caller))
 	// net/http discards up to 256 KiB of an unread body, and a front holds up to 1 MiB.
@@ -150,5 +153,5 @@ func sendOnce(transport http.RoundTripper, r *http.Request) reply {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
-	return reply{resp.StatusCode, resp.Header.Get(errorHeader), resp.Header, string(text), err}
+	return reply{resp.StatusCode, resp.Header.Get(wire.ErrorHeader), resp.Header, string(text), err}
 }

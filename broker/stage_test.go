@@ -19,6 +19,9 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -57,7 +60,7 @@ func overBothProtocols(t *testing.T, test func(*testing.T, *stage)) {
 type stage struct {
 	*testcluster.Cluster
 	services *services
-	upstream Upstream
+	upstream outbound.Upstream
 	socket   string // of the broker
 	base     string // of URLs at the front
 }
@@ -74,7 +77,7 @@ func newStageOver(t *testing.T, protocol string) *stage {
 	s.put(t, "api-keys/other", otherKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Key", "api.other.com", "")}})
 	s.upstream = s.services.upstream()
 	s.socket = s.startBroker(t, s.upstream)
-	s.base = s.startFront(t, agentPath, FrontConfig{Key: "KEY"}) + "/KEY"
+	s.base = s.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY"
 	return s
 }
 
@@ -87,7 +90,7 @@ func (s *stage) put(t *testing.T, path, value string, b *hexrv1.Binding) {
 }
 
 // startBroker returns its socket.
-func (s *stage) startBroker(t *testing.T, u Upstream) string {
+func (s *stage) startBroker(t *testing.T, u outbound.Upstream) string {
 	t.Helper()
 	b := New(Config{Vault: s.In(t).Client(brokerPath), ID: "spiffe://hexr.cloud" + brokerPath, Upstream: u, CheckEvery: 20 * time.Millisecond})
 	dir, err := os.MkdirTemp("", "hx") // short, as names of sockets have to be
@@ -99,11 +102,11 @@ func (s *stage) startBroker(t *testing.T, u Upstream) string {
 }
 
 // startFront returns the address of its URLs.
-func (s *stage) startFront(t *testing.T, agent string, c FrontConfig) string {
+func (s *stage) startFront(t *testing.T, agent string, c front.Config) string {
 	t.Helper()
 	c.Dial = func(ctx context.Context) (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "unix", s.socket) }
 	c.Token = func(_ context.Context, audience string) (string, error) { return s.token(agent, audience) }
-	return "http://" + serveUntilEnd(t, "tcp", "127.0.0.1:0", NewFront(c).Serve)
+	return "http://" + serveUntilEnd(t, "tcp", "127.0.0.1:0", front.New(c).Serve)
 }
 
 func (s *stage) token(agent, audience string) (string, error) {
@@ -171,8 +174,8 @@ func startServicesOver(t *testing.T, protocol string, names ...string) *services
 }
 
 // upstream leads to the services alone, whichever host is asked for.
-func (s *services) upstream() Upstream {
-	u := Upstream{ConnectTo: map[string]string{}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: s.roots}
+func (s *services) upstream() outbound.Upstream {
+	u := outbound.Upstream{ConnectTo: map[string]string{}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: s.roots}
 	for _, host := range []string{"api.openai.com:443", "api.other.com:443", "unverified.example:443", "auth.openai.com:443", "api.anthropic.com:443", "translation.googleapis.com:443"} {
 		u.ConnectTo[host] = s.address
 	}
@@ -255,7 +258,7 @@ func sendBy(t *testing.T, c *http.Client, r *http.Request) reply {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
-	return reply{resp.StatusCode, resp.Header.Get(errorHeader), resp.Header, string(text), err}
+	return reply{resp.StatusCode, resp.Header.Get(wire.ErrorHeader), resp.Header, string(text), err}
 }
 
 // refused wants an error of the broker's or the front's own, and that no service was called.

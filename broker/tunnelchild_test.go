@@ -1,28 +1,32 @@
 package broker
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/broker/front"
 )
 
 // narrowed derives a child's password as the hooks do.
 func narrowed(password, keys string) string {
 	macAt, list := strings.LastIndex(password, ".")+1, hex.EncodeToString([]byte(keys))
-	return password[:macAt] + list + "." + signList(password[macAt:], list)
+	return password[:macAt] + list + "." + signListAsHooks(password[macAt:], list)
 }
 
 func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 	t.Parallel()
 	const url, other = "https://api.openai.com/v1/models", "hexr~OTHER"
 	s := newStage(t)
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{"api.openai.com:443"}, DenyOthers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	tunnels.ServicesOf = map[string][]string{"api-keys/openai": {"api.openai.com:443"}, "OTHER": {"api.openai.com:443"}}
-	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
+	address := s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels})
 	call := func(password string) reply {
 		return sendBy(t, proxyClient(t, tunnels, address, password), request(t, "GET", url, ""))
 	}
@@ -49,7 +53,7 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 		"no key":         narrowed("KEY", ""),
 		"only the MAC":   parts[2],
 		"no MAC":         parts[0] + ".",
-		"no hex":         "x." + signList("KEY", "x"),
+		"no hex":         "x." + signListAsHooks("KEY", "x"),
 	} {
 		if resp, err := proxyClient(t, tunnels, address, password).Do(request(t, "GET", url, "")); err == nil {
 			_ = resp.Body.Close()
@@ -59,12 +63,8 @@ func TestChildsPasswordOpensOnlyItsKeys(t *testing.T) {
 	s.refused(t, "as a base URL's key", sendBy(t, http.DefaultClient, request(t, "GET", address+"/"+both+"/api.openai.com/v1/models", "")), "WRONG_KEY")
 }
 
-func FuzzVerifyChild(f *testing.F) {
-	f.Add(narrowed(narrowed("OLD", placeholder), placeholder))
-	f.Add(strings.Repeat(".", maxLists+2))
-	f.Fuzz(func(t *testing.T, password string) {
-		if _, ok := verifyChild("KEY", password); ok && password != "KEY" {
-			t.Errorf("accepted %q", password)
-		}
-	})
+func signListAsHooks(key, list string) string {
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte(list))
+	return hex.EncodeToString(mac.Sum(nil))
 }

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/front"
 )
 
 func TestAProgramsOwnCredentialPassesAndIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	const host, own = "api.openai.com", "the-programs-copy"
 	s := newStage(t)
-	rules := map[string]URLRule{"A_KEY": {Targets: []*hexrv1.Target{
+	rules := map[string]front.URLRule{"A_KEY": {Targets: []*hexrv1.Target{
 		{Host: host, Place: hexrv1.Place_HEADER, Name: "x-acme"},
 		{Host: host, Place: hexrv1.Place_QUERY, Name: "appid"},
 		{Host: host, Place: hexrv1.Place_PATH, Prefix: "/file", Before: "bot"},
@@ -28,12 +29,12 @@ func TestAProgramsOwnCredentialPassesAndIsReportedOnce(t *testing.T) {
 		{"/file/bot" + own + "/1", "Accept", 1},
 		{"/file/bots?appid=&q=tides", "Cookie", 0},
 	} {
-		tunnels, err := NewTunnels(TunnelsConfig{Services: []string{host + ":443"}, Upstream: s.upstream})
+		tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{host + ":443"}, Upstream: s.upstream})
 		if err != nil {
 			t.Fatal(err)
 		}
 		lines := make(reportedLines, 100)
-		through := proxyClient(t, tunnels, s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, URLRules: rules, Failed: lines.add}), "KEY")
+		through := proxyClient(t, tunnels, s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels, URLRules: rules, Failed: lines.add}), "KEY")
 		if got := sendBy(t, through, request(t, "GET", "https://"+host+"/v1", "")); got.status != http.StatusOK || len(lines) > 0 {
 			t.Fatalf("a placeholder got %d, and caused %d lines", got.status, len(lines))
 		}

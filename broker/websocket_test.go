@@ -5,23 +5,26 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 )
 
 func TestWebSocketHandshake(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
-	tunnels, err := NewTunnels(TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: s.upstream})
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{"api.openai.com:443"}, Upstream: s.upstream})
 	if err != nil {
 		t.Fatal(err)
 	}
 	lines := make(reportedLines, 100)
-	through := proxyClient(t, tunnels, s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels, Failed: lines.add}), "KEY")
+	through := proxyClient(t, tunnels, s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels, Failed: lines.add}), "KEY")
 	// open returns the subprotocol that the program gets if the service responds with this status and choice.
 	open := func(t *testing.T, header http.Header, status int, choice ...string) string {
 		t.Helper()
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header()["Connection"], w.Header()["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
-			w.Header()[subprotocolHeader] = choice
+			w.Header()[wire.SubprotocolHeader] = choice
 			w.WriteHeader(status)
 		})
 		r := request(t, "GET", "https://api.openai.com/v1/realtime", "")
@@ -32,7 +35,7 @@ func TestWebSocketHandshake(t *testing.T) {
 			t.Fatalf("%v: %v", resp, err)
 		}
 		_ = resp.Body.Close()
-		return strings.Join(resp.Header.Values(subprotocolHeader), ",")
+		return strings.Join(resp.Header.Values(wire.SubprotocolHeader), ",")
 	}
 
 	t.Run("a key in a subprotocol", func(t *testing.T) {
@@ -46,14 +49,14 @@ func TestWebSocketHandshake(t *testing.T) {
 			{offered: []string{"key." + placeholder}, want: "key." + placeholder},
 			{offered: []string{"token, " + placeholder}, choice: []string{realKey}, want: "token"},
 		} {
-			if got := open(t, http.Header{subprotocolHeader: c.offered}, http.StatusSwitchingProtocols, c.choice...); got != c.want {
+			if got := open(t, http.Header{wire.SubprotocolHeader: c.offered}, http.StatusSwitchingProtocols, c.choice...); got != c.want {
 				t.Errorf("%+v: got %q", c, got)
 			}
 			if seen := s.services.take()[0]; seen.Header.Get("Authorization") != "Bearer "+realKey || strings.Contains(fmt.Sprint(seen), placeholder) {
 				t.Errorf("%+v: the service got %v", c, seen)
 			}
 		}
-		if got := open(t, http.Header{subprotocolHeader: {"token, " + placeholder}}, http.StatusUnauthorized); got != "" {
+		if got := open(t, http.Header{wire.SubprotocolHeader: {"token, " + placeholder}}, http.StatusUnauthorized); got != "" {
 			t.Errorf("a refusal names %q", got)
 		}
 	})
@@ -65,7 +68,7 @@ func TestWebSocketHandshake(t *testing.T) {
 			key:                                                        "[] []",
 		} {
 			s.services.take()
-			if got := open(t, http.Header{subprotocolHeader: {offered}}, http.StatusSwitchingProtocols); got != "realtime" {
+			if got := open(t, http.Header{wire.SubprotocolHeader: {offered}}, http.StatusSwitchingProtocols); got != "realtime" {
 				t.Errorf("%s: the program got %q", offered, got)
 			}
 			seen := s.services.take()[0].Header
@@ -75,7 +78,7 @@ func TestWebSocketHandshake(t *testing.T) {
 		}
 	})
 	t.Run("the service chooses from a list without a key", func(t *testing.T) {
-		if got := open(t, http.Header{subprotocolHeader: {"v1, v2"}, "Authorization": {placeholder}}, http.StatusSwitchingProtocols, "v2"); got != "v2" {
+		if got := open(t, http.Header{wire.SubprotocolHeader: {"v1, v2"}, "Authorization": {placeholder}}, http.StatusSwitchingProtocols, "v2"); got != "v2" {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -99,27 +102,4 @@ func TestWebSocketHandshake(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestTemporaryCredentials(t *testing.T) {
-	for _, c := range []struct {
-		query, subprotocols string
-		want                bool
-	}{
-		{"agent_id=a&conversation_signature=s", "", true},
-		{"token=t", "", true},
-		{"single_use_token=t", "", true},
-		{"X-Amz-Signature=s", "", true},
-		{"", "realtime, openai-insecure-api-key.ek_1", true},
-		{"", "bearer, t", true},
-		{"token=&max_tokens=5&model=token", "", false},
-		{"", "token", false},
-		{"", "realtime, v2", false},
-	} {
-		r := request(t, "GET", "https://a.test/?"+c.query, "")
-		r.Header.Set(subprotocolHeader, c.subprotocols)
-		if got := hasTemporaryCredential(r); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
@@ -161,13 +162,13 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return exit.WrongUsage(err)
 	}
-	front := broker.FrontConfig{Token: podOf(cmd).As(subject).Token}
+	cfg := front.Config{Token: podOf(cmd).As(subject).Token}
 	if databases := cmd.Flag("listen-postgres").Value.String(); databases != "" { // first, so that --check covers both ports
-		if front.Postgres, err = listenOnLoopback(ctx, databases, "--listen-postgres: use a loopback address, such as 127.0.0.1:5432"); err != nil {
+		if cfg.Postgres, err = listenOnLoopback(ctx, databases, "--listen-postgres: use a loopback address, such as 127.0.0.1:5432"); err != nil {
 			return err
 		}
-		defer func() { _ = front.Postgres.Close() }()
-		if front.PostgresTLS, _, err = program.LoopbackTLS(); err != nil {
+		defer func() { _ = cfg.Postgres.Close() }()
+		if cfg.PostgresTLS, _, err = program.LoopbackTLS(); err != nil {
 			return err
 		}
 	}
@@ -175,7 +176,7 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return err
 	}
-	return b.ServeFront(ctx, l, front)
+	return b.ServeFront(ctx, l, cfg)
 }
 
 func listenOnLoopback(ctx context.Context, address, usage string) (net.Listener, error) {

@@ -19,6 +19,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -59,7 +62,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load, roundTr
 		return r, err
 	}
 	defer func() { err = errors.Join(err, vault.Close()) }()
-	upstream := broker.Upstream{
+	upstream := outbound.Upstream{
 		ConnectTo: map[string]string{brokerHost + ":443": address}, CAs: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 	}
 	base, end, err := serveBroker(ctx, cluster, vault, upstream)
@@ -78,7 +81,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load, roundTr
 	if r.Direct, err = drive(ctx, load, direct, "https://"+brokerHost, brokerValue); err != nil {
 		return r, err
 	}
-	r.Broker, err = drive(ctx, load, &http.Transport{MaxIdleConnsPerHost: r.Workers}, base+"/"+brokerHost, broker.Placeholder(brokerPath))
+	r.Broker, err = drive(ctx, load, &http.Transport{MaxIdleConnsPerHost: r.Workers}, base+"/"+brokerHost, wire.Placeholder(brokerPath))
 	return r, err
 }
 
@@ -106,7 +109,7 @@ func putKey(ctx context.Context, cluster *dev.Control) error {
 }
 
 // serveBroker starts a broker and a front, and returns the front's base URL. end stops both and waits for them.
-func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client, u broker.Upstream) (base string, end func(), err error) {
+func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client, u outbound.Upstream) (base string, end func(), err error) {
 	who, err := vault.WhoAmI(ctx)
 	if err != nil {
 		return "", nil, err
@@ -129,7 +132,7 @@ func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).ServeFront(ctx, l, broker.FrontConfig{Token: token})
+		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).ServeFront(ctx, l, front.Config{Token: token})
 	})
 	return "http://" + l.Addr().String(), func() { cancel(); serving.Wait() }, nil
 }

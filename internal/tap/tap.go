@@ -4,8 +4,6 @@ package tap
 import (
 	"errors"
 	"net/http"
-
-	"github.com/hexrdev/hexrd/client"
 )
 
 // ErrChallenged is why a tunnel was refused. Some clients then try again with the password.
@@ -30,9 +28,6 @@ type Request struct {
 	Path     string // at the service, escaped
 	Brokered bool   // it names a hidden secret
 	Bound    bool   // a hidden secret is bound to the service, so any placeholder takes a request to the broker
-	// Rehearse applies the broker's rules to a request for /HOST[:PORT]/PATH with a placeholder, as if the cluster had answered
-	// with used. It sends nothing, and reads no body. Its error is the broker's refusal, which quotes nothing of the request.
-	Rehearse func(r *http.Request, path string, used client.Used) (Call, error)
 }
 
 // Call is what a broker would make of a request and its response.

@@ -19,6 +19,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
@@ -47,13 +50,13 @@ func (s *sidecar) Run(ctx context.Context, _ int, _ *rand.Rand) {
 	service.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // the broker abandons spare connections
 	service.StartTLS()
 	defer service.Close()
-	upstream := broker.Upstream{
+	upstream := outbound.Upstream{
 		ConnectTo: map[string]string{serviceHost + ":443": service.Listener.Addr().String()},
 		Private:   []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, CAs: x509.NewCertPool(),
 	}
 	upstream.CAs.AddCert(service.Certificate())
 	b := broker.New(broker.Config{Vault: s, ID: s.broker.Caller, Upstream: upstream})
-	_ = b.ServeFront(ctx, s.front, broker.FrontConfig{Token: s.agentToken}) // if it fails, so does the final use
+	_ = b.ServeFront(ctx, s.front, front.Config{Token: s.agentToken}) // if it fails, so does the final use
 }
 
 func (s *sidecar) agentToken(ctx context.Context, audience string) (string, error) {
@@ -104,7 +107,7 @@ func (s *sidecar) RenewCommit(ctx context.Context, path, scope string, generatio
 // send makes the agent's request. The use has succeeded if a key reached the service, whatever the agent is told.
 func (s *sidecar) send(ctx context.Context, o *history.Op) error {
 	path := "/" + o.Trace + "/" + o.Node
-	err := s.post(ctx, path, broker.Placeholder(o.Path))
+	err := s.post(ctx, path, wire.Placeholder(o.Path))
 	if key, ok := s.received.LoadAndDelete(path); ok {
 		o.Got, _ = key.(string)
 		return nil

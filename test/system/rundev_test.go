@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -162,10 +162,10 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; " + store + ".env --proxy=false true", "--import .env --rewrite=false --proxy -- true"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the hidden new"},
-		{"search", store + ".env --proxy env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", store + ".env --proxy env", "TAVILY_API_KEY=" + wire.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run --proxy=false true", "only with --proxy"},
-		{"search", store + ".env --proxy=false env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
-		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; " + store + ".env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", store + ".env --proxy=false env", "TAVILY_API_KEY=" + wire.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; " + store + ".env env", "TAVILY_API_KEY=" + wire.Placeholder("TAVILY_API_KEY")},
 		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; " + store + ".env --proxy=false env", "TAVILY_API_KEY=tvly-"},
 		{"gone", key + store + ".env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
@@ -178,7 +178,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"gone", provisioner + "run true || true", "only an agent can run a program"},
 		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; " + store + ".env $0 describe OWN_KEY", "/v1/responses"},
 		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; " + store + "blank.env true && " + store + ".env true", "https://api.openai.com/v1/responses"},
-		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
+		{"own", "$0 run --proxy env", "OWN_KEY=" + wire.Placeholder("OWN_KEY")},
 		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + store + ".env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +
 			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, because a deleted secret"},

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/outbound"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/egress"
@@ -40,13 +40,13 @@ func AddFlags(f *pflag.FlagSet) {
 }
 
 // FromShell returns the route of a dev cluster that this shell starts. Its broker reads its flags from HEXRD_* variables.
-func FromShell() (broker.Upstream, error) {
+func FromShell() (outbound.Upstream, error) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	AddFlags(f)
 	for flag, name := range map[string]string{"connect-to": "HEXRD_CONNECT_TO", "private": "HEXRD_PRIVATE", "upstream-ca": "HEXRD_UPSTREAM_CA"} {
 		value, err := environ.ExpandHome(os.Getenv(name))
 		if err := cmp.Or(err, f.Set(flag, value)); err != nil {
-			return broker.Upstream{}, fmt.Errorf("environment variable %s: %w", name, err)
+			return outbound.Upstream{}, fmt.Errorf("environment variable %s: %w", name, err)
 		}
 	}
 	u, err := FromFlags(f)
@@ -56,8 +56,8 @@ func FromShell() (broker.Upstream, error) {
 }
 
 // FromFlags returns the route of `hexrd broker`.
-func FromFlags(f *pflag.FlagSet) (broker.Upstream, error) {
-	u := broker.Upstream{ConnectTo: map[string]string{}}
+func FromFlags(f *pflag.FlagSet) (outbound.Upstream, error) {
+	u := outbound.Upstream{ConnectTo: map[string]string{}}
 	pairs, _ := f.GetStringSlice("connect-to")
 	for _, pair := range pairs {
 		service, address, ok := strings.Cut(pair, "=")

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -83,7 +83,7 @@ func (r *Reader) use(ctx context.Context, key *hexrv1.SecretInfo) (client.Used, 
 		req.Method = methods[0]
 	}
 	if t.GetPlace() == hexrv1.Place_PATH {
-		req.UrlPath += t.GetBefore() + broker.Placeholder(key.GetPath())
+		req.UrlPath += t.GetBefore() + wire.Placeholder(key.GetPath())
 	}
 	return calls.Patiently(ctx, func() (client.Used, error) { return r.broker.Use(ctx, req) })
 }

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 )
 
@@ -16,7 +16,7 @@ import (
 // standIns gives those variables placeholders, so that ${NAME:?} loads and the services that use one stand out.
 func standIns() (env []string) {
 	for _, name := range lasting.CommentedOut() {
-		env = append(env, name+"="+broker.Placeholder(name))
+		env = append(env, name+"="+wire.Placeholder(name))
 	}
 	return env
 }

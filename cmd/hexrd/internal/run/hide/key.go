@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/envfiles"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
@@ -44,7 +44,7 @@ func keysOf(stored calls.Stored) (keys []*key) {
 			keys = append(keys, &key{info, value, needleOf(value)})
 		case group == visibility.Hidden && targets.Database(info.GetBinding()) == nil && !envfiles.IsInactive(name):
 			lead := info.GetBinding().GetLead()
-			keys = append(keys, &key{info, "", lastSegment(lead) + broker.Placeholder(name)})
+			keys = append(keys, &key{info, "", lastSegment(lead) + wire.Placeholder(name)})
 		}
 	}
 	return keys

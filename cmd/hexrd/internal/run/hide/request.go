@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -39,7 +40,7 @@ func (u *use) rehearse(r tap.Request, k *key, places []place) *call {
 		return nil
 	}
 	hidden, path := withPlaceholder(r, k, places)
-	brokered, err := r.Rehearse(hidden, "/"+r.Service+path, client.Used{Target: found[0], Value: client.NewValue([]byte(k.needle))})
+	brokered, err := broker.Rehearse(hidden, "/"+r.Service+path, client.Used{Target: found[0], Value: client.NewValue([]byte(k.needle))})
 	if err == nil {
 		err = checkUse(found[0], r.Method, brokered.Path)
 	}
@@ -57,7 +58,7 @@ func (u *use) rehearse(r tap.Request, k *key, places []place) *call {
 func withPlaceholder(r tap.Request, k *key, places []place) (hidden *http.Request, path string) {
 	hidden, path = r.Clone(r.Context()), r.Path
 	for _, at := range places {
-		switch text := at.before + broker.Placeholder(k.GetPath()); at.kind {
+		switch text := at.before + wire.Placeholder(k.GetPath()); at.kind {
 		case hexrv1.Place_QUERY:
 			others := slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), func(field string) bool { return unescape(field) == at.name+"="+k.needle })
 			hidden.URL.RawQuery = strings.Join(append(others, url.QueryEscape(at.name)+"="+text), "&")

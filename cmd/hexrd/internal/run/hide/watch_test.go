@@ -18,7 +18,8 @@ import (
 	"golang.org/x/net/websocket"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -81,19 +82,19 @@ func watchService(t *testing.T, answer http.HandlerFunc, info *hexrv1.SecretInfo
 		All:   map[string]*hexrv1.SecretInfo{info.GetPath(): info, "Z_KEY": {Path: "Z_KEY"}, "Z_PIN": {Path: "Z_PIN"}},
 		Plain: map[string]string{info.GetPath(): value, "Z_KEY": other, "Z_PIN": short},
 	})}
-	upstream := broker.Upstream{ConnectTo: map[string]string{}, CAs: w.pinned.RootCAs, Private: []netip.Prefix{netip.MustParsePrefix(private)}}
+	upstream := outbound.Upstream{ConnectTo: map[string]string{}, CAs: w.pinned.RootCAs, Private: []netip.Prefix{netip.MustParsePrefix(private)}}
 	for _, host := range hosts {
 		upstream.ConnectTo[host+":443"], upstream.ConnectTo[host+":8443"] = service.Address, service.Address
 	}
 	w.observer = newObserver(w.keys)
-	tunnels, l := must(broker.NewTunnels(broker.TunnelsConfig{Upstream: upstream, Observer: w.observer})), must(net.Listen("tcp", "127.0.0.1:0"))
+	tunnels, l := must(front.NewTunnels(front.TunnelsConfig{Upstream: upstream, Observer: w.observer})), must(net.Listen("tcp", "127.0.0.1:0"))
 	w.front, w.trusting = l.Addr().String(), trust(service.Certificate, tunnels.Certificate())
 	w.proxyUser, tunnels.Keyless = url.UserPassword("", "KEY"), []string{"b.test:443"}
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
 	noBroker := func(context.Context) (net.Conn, error) { return nil, net.ErrClosed }
 	serving.Go(func() {
-		_ = broker.NewFront(broker.FrontConfig{Key: "KEY", Tunnels: tunnels, Dial: noBroker}).Serve(ctx, l)
+		_ = front.New(front.Config{Key: "KEY", Tunnels: tunnels, Dial: noBroker}).Serve(ctx, l)
 	})
 	w.stop = func() { cancel(); serving.Wait(); w.running.Wait() }
 	t.Cleanup(w.stop)

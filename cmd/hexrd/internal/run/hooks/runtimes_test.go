@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -134,20 +134,20 @@ func newStage(t *testing.T, probe string) *stage {
 	check(t, err)
 	s.proxy = Proxy{Address: l.Addr().String(), Password: "open", Services: []string{"example.com:" + s.port}}
 	noBroker := func(context.Context) (net.Conn, error) { return nil, net.ErrClosed }
-	front := broker.FrontConfig{Key: s.proxy.Password, Tunnels: s.newTunnels(), Dial: noBroker}
-	s.reports, front.URLRules = make(chan string, 100), map[string]broker.URLRule{"A": {}, "keys/b": {}, "BODY": {}}
-	front.Stray = func(path, service string) string { s.reports <- path + " " + service; return "" }
-	s.proxy.CA = front.Tunnels.Certificate()
+	cfg := front.Config{Key: s.proxy.Password, Tunnels: s.newTunnels(), Dial: noBroker}
+	s.reports, cfg.URLRules = make(chan string, 100), map[string]front.URLRule{"A": {}, "keys/b": {}, "BODY": {}}
+	cfg.Stray = func(path, service string) string { s.reports <- path + " " + service; return "" }
+	s.proxy.CA = cfg.Tunnels.Certificate()
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = broker.NewFront(front).Serve(ctx, l) })
+	serving.Go(func() { _ = front.New(cfg).Serve(ctx, l) })
 	s.stopFront = func() { cancel(); serving.Wait() }
 	t.Cleanup(s.stopFront)
 	return s
 }
 
-func (s *stage) newTunnels() *broker.Tunnels {
-	tunnels, err := broker.NewTunnels(broker.TunnelsConfig{Services: s.proxy.Services})
+func (s *stage) newTunnels() *front.Tunnels {
+	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: s.proxy.Services})
 	check(s.t, err)
 	return tunnels
 }

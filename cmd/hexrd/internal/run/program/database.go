@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -90,7 +90,7 @@ func (f *front) databaseURLs(secrets agentSecrets, suffix string) map[string]str
 	vars := map[string]string{}
 	for name, path := range secrets.chosen {
 		if t := targets.Database(secrets.all[path].GetBinding()); t != nil {
-			vars[name] = pgurl.Local(t, f.Postgres.Addr().String(), f.Key+"."+broker.Placeholder(path)+suffix)
+			vars[name] = pgurl.Local(t, f.Postgres.Addr().String(), f.Key+"."+wire.Placeholder(path)+suffix)
 		}
 	}
 	return vars

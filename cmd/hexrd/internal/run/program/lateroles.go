@@ -13,7 +13,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	brokerfront "github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
@@ -32,12 +32,12 @@ func (a *Access) takesLateRoles() bool { return a.Agent.MayGainRoles() && len(a.
 // lateRoles adds roles to a front that already serves.
 type lateRoles struct {
 	front  front // as it was when the program started
-	server *broker.Front
+	server *brokerfront.Front
 	served roles
 	upkeep sync.WaitGroup
 }
 
-func newLateRoles(f front, server *broker.Front) *lateRoles {
+func newLateRoles(f front, server *brokerfront.Front) *lateRoles {
 	f.bases, f.URLRules = maps.Clone(f.bases), maps.Clone(f.URLRules) // variablesOf adds to them, while the server reads the originals
 	return &lateRoles{front: f, server: server, served: f.roles}
 }
@@ -111,7 +111,7 @@ func (l *lateRoles) serve(ctx context.Context, r *role) error {
 	return l.front.rolesFile.write()
 }
 
-func (l *lateRoles) route(ctx context.Context, tag string, route broker.FrontConfig) {
+func (l *lateRoles) route(ctx context.Context, tag string, route brokerfront.Config) {
 	upkeep := l.server.SetRole(tag, route)
 	l.upkeep.Go(func() { upkeep(ctx) })
 }

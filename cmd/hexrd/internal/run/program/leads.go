@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	brokerfront "github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -17,7 +17,7 @@ func (f *front) addURLRules(keys []*hexrv1.SecretInfo, vars map[string]string) {
 	given := slices.Collect(maps.Values(vars))
 	for _, key := range keys {
 		path, b := key.GetPath(), key.GetBinding()
-		rule := broker.URLRule{Targets: b.GetTargets(), Guessable: slices.Contains(f.opts.Guessable, path)}
+		rule := brokerfront.URLRule{Targets: b.GetTargets(), Guessable: slices.Contains(f.opts.Guessable, path)}
 		if !targets.Guessable(b) && slices.Contains(given, targets.Placeholder(path, b)) {
 			rule.Lead = b.GetLead()
 		}

@@ -15,7 +15,8 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	brokerfront "github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/outbound"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
@@ -66,8 +67,8 @@ func (f *front) openTunnels() (err error) {
 	return nil
 }
 
-func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
-	c := broker.TunnelsConfig{
+func (f *front) newTunnels(bound []string) (*brokerfront.Tunnels, error) {
+	c := brokerfront.TunnelsConfig{
 		Services: bound, Sandbox: f.opts.Confined, Refused: f.opts.Refused, Observer: f.opts.Observer, DenyOthers: f.opts.DenyOthers,
 	}
 	checksAddresses := c.Sandbox || c.Observer != nil
@@ -77,12 +78,12 @@ func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
 			return nil, exit.WrongUsage(err)
 		}
 		if !checksAddresses {
-			route = broker.Upstream{CAs: route.CAs}
+			route = outbound.Upstream{CAs: route.CAs}
 		}
 		route.Proxy = f.upstreamProxy
 		c.Upstream = route
 	}
-	return broker.NewTunnels(c)
+	return brokerfront.NewTunnels(c)
 }
 
 func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {

@@ -1,0 +1,52 @@
+package wire
+
+import (
+	"crypto/subtle"
+	"net/http"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+)
+
+// leadEnd is the length of a lead's random part. Clients may parse or drop the public prefix before it.
+const leadEnd = 32
+
+// RandomEnd returns the random part of the lead that a text ends with, or "".
+func RandomEnd(text string) string {
+	if end := text[max(0, len(text)-leadEnd):]; len(end) == leadEnd && strings.Trim(end, "0123456789abcdef") == "" {
+		return end
+	}
+	return ""
+}
+
+// BeforeMarks returns what precedes each placeholder in the texts.
+func BeforeMarks(texts []string) (all []string) {
+	for _, text := range texts {
+		if strings.Contains(text, hexrv1.PlaceholderMark) {
+			parts := strings.Split(text, hexrv1.PlaceholderMark)
+			all = append(all, parts[:len(parts)-1]...)
+		}
+	}
+	return all
+}
+
+// AnyHasLead reports whether a placeholder in the texts follows the end of the lead.
+func AnyHasLead(texts []string, lead string) bool {
+	lead = lead[strings.LastIndex(lead, "/")+1:] // a webhook's lead starts with its URL
+	lead = lead[max(0, len(lead)-leadEnd):]
+	return slices.ContainsFunc(BeforeMarks(texts), func(before string) bool {
+		return subtle.ConstantTimeCompare([]byte(before[max(0, len(before)-len(lead)):]), []byte(lead)) == 1
+	})
+}
+
+// TextsOf returns the decoded parts of a request that can name a secret.
+func TextsOf(r *http.Request) []string {
+	texts := []string{r.URL.Path, DecodeField(r.URL.RawQuery)}
+	for _, values := range r.Header {
+		for _, value := range values {
+			texts = append(texts, DecodeBasic(value))
+		}
+	}
+	return texts
+}
