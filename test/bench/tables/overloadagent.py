@@ -8,7 +8,7 @@ from hexr import AsyncVaultClient, HexrError
 
 async def get(vault: AsyncVaultClient, number: int) -> None:
     try:
-        await vault.get("k")
+        await vault.get_bytes("k")
     except HexrError:
         print(number, "false", flush=True)
     else:

@@ -12,7 +12,8 @@ import (
 	"path/filepath"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/broker/front"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -60,7 +61,7 @@ func keyUser(ctx context.Context, r *overloadRun, identity client.Config) (calle
 	if err != nil {
 		return nil, err
 	}
-	front := broker.NewFront(broker.FrontConfig{
+	own := front.New(front.Config{
 		Token: c.BrokerToken,
 		Dial: func(ctx context.Context) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", r.brokerSocket())
@@ -69,8 +70,8 @@ func keyUser(ctx context.Context, r *overloadRun, identity client.Config) (calle
 	return func(ctx context.Context) error {
 		req, answer := httptest.NewRequestWithContext(ctx, http.MethodGet, "/"+nearHost+"/v1/models", nil), httptest.NewRecorder()
 		req.Host = "localhost"
-		req.Header.Set("Authorization", "Bearer "+broker.Placeholder(hiddenPath))
-		if front.ServeHTTP(answer, req); answer.Body.Len() != len(payload) || answer.Code != http.StatusOK {
+		req.Header.Set("Authorization", "Bearer "+wire.Placeholder(hiddenPath))
+		if own.ServeHTTP(answer, req); answer.Body.Len() != len(payload) || answer.Code != http.StatusOK {
 			return fmt.Errorf("status %d: %s", answer.Code, answer.Body)
 		}
 		return nil
