@@ -1,6 +1,7 @@
 """What a client does so that hundreds of replicas can share a cluster."""
 
 import logging
+import math
 import random
 import socket
 
@@ -9,6 +10,7 @@ import pytest
 from hexr import VaultClient
 from hexr._net.cluster import private
 from hexr._net.nodes import Nodes
+from hexr._net.race import Race
 from hexr.testing import DevCluster
 
 from .conftest import eventually, idle
@@ -52,6 +54,25 @@ def test_a_client_leaves_a_node_that_closed_its_connection(vault):
         return idle(vault)[-1].record != shed.record
 
     assert eventually(moves)
+
+
+@pytest.mark.parametrize(("crowded", "attempts_while_served"), [(False, 1), (True, 0)])
+def test_a_served_client_neither_moves_nor_crowds_a_node(vault, streams, crowded, attempts_while_served):
+    """Its node answers calls, but delays handshakes. A move would cost all the connections that work."""
+    vault.whoami()
+    healthy, before, seen = idle(vault)[-1].record, len(streams), []
+
+    def is_served():
+        seen.append(len(streams) - before)
+        return len(seen) < 5
+
+    with socket.create_server(("127.0.0.1", 0)) as busy:
+        nodes = Nodes((busy.getsockname(), healthy))
+        nodes.addresses, nodes.crowded_until = nodes.given, math.inf if crowded else 0.0
+        winner = Race(nodes, vault._transport.svid, lambda: True, is_served).run()
+    winner.close()
+    assert seen[:5] == [attempts_while_served] * 5
+    assert winner.record == healthy
 
 
 @pytest.mark.usefixtures("patient")

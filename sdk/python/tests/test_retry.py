@@ -162,6 +162,18 @@ def test_routes(given: str, learned: str, script: str, monkeypatch: pytest.Monke
             tries.pause(err)
 
 
+def test_a_client_soon_stays_where_it_is_if_all_nodes_shed(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._net.retry.time.monotonic", lambda: now[0])
+    nodes = Nodes(NODES)
+    for moves in (3, 6):
+        tries = Tries(nodes, Budget(), 30.0)
+        for _ in range(10):
+            fail(tries, ThrottledError("no", reason="SHEDDING"))
+        assert nodes.epoch == moves
+        now[0] += 30
+
+
 def test_calls_that_fail_together_move_once() -> None:
     nodes = Nodes(NODES)
     second, epoch = nodes.addresses[1], nodes.epoch

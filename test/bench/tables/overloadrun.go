@@ -153,7 +153,7 @@ func (r *overloadRun) share(perSecond float64) string {
 
 // awaitRecovery waits until four seconds in a row were healthy, and says when the first of them began.
 func (r *overloadRun) awaitRecovery(ctx context.Context, eased time.Time) string {
-	const streak, limit = 4, 20
+	const streak, limit = 4, 40
 	for second, first := 0, 0; first <= limit; second++ {
 		if second-first == streak {
 			return fmt.Sprintf("%d s", first)

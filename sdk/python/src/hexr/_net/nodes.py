@@ -9,6 +9,7 @@ from collections.abc import Collection
 from .._config import Address
 
 _REFRESH_EVERY = 60.0  # seconds between questions for the members' addresses
+_SHEDDING_LASTS = 30.0  # seconds in which calls leave a node only once because it sheds
 _DOWN_AFTER = 1.0  # seconds that a distant node may need to accept a connection after its turn
 
 
@@ -24,8 +25,10 @@ class Nodes:
         self.proven = frozenset(given)  # were given, or have led to a node; the members' own addresses may be firewalled
         self.epoch = 0  # rises whenever calls move, which retires all earlier connections
         self.failures = 0  # nodes that were left since a call was served
+        self.crowded_until = 0.0  # until then, calls share the connections that work instead of adding more
         self._records: dict[Address, tuple[Address, ...]] = {}
         self._down_since: dict[Address, float] = {}  # by record
+        self._left_shedding: dict[Address, float] = {}  # when, by record
         self._refresh_at = 0.0  # with the first call: the next one may come after this node has died
 
     def copy(self) -> Nodes:
@@ -72,6 +75,16 @@ class Nodes:
         in_round = self.failures % max(2, len(self.proven)) != 0
         due = [address for address in (*others, current) if (address in self.proven) == in_round]
         self._move(tuple(dict.fromkeys((*due[:1], *others, current))))
+
+    def may_leave_shedding(self, epoch: int | None) -> bool:
+        """Whether to leave a node that has shed a call in that epoch. Each move costs other nodes handshakes, which would
+        deepen an overload of all of them."""
+        now, record = time.monotonic(), self._records_of(self.addresses[0])[0]
+        self._left_shedding = {left: at for left, at in self._left_shedding.copy().items() if now - at < _SHEDDING_LASTS}
+        if epoch != self.epoch or record in self._left_shedding:
+            return False
+        self._left_shedding[record] = now
+        return True
 
     def _move(self, addresses: tuple[Address, ...]) -> None:
         self.addresses = addresses

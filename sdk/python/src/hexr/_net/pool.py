@@ -17,6 +17,7 @@ from .nodes import Nodes
 from .race import Race
 
 MAX_IDLE = 64
+_SERVED_FOR = 1.0  # seconds after an answer in which its node counts as working
 _LINGER = 2.0  # seconds that a race continues after a call gave up, so that short timeouts also lead past a hung node
 
 Claim = Future[Connection]
@@ -31,6 +32,7 @@ class Pool:
         self.claimed_at = time.monotonic()
         self.epoch: int | None = None  # of its newest connection
         self._connected_at = self._wanted_until = self._last_deadline = -math.inf
+        self._answered: tuple[int | None, float] = (None, -math.inf)  # the epoch and time of the latest answer
         self._max_idle = MAX_IDLE
         self._closed = False
         self._reset()
@@ -70,6 +72,8 @@ class Pool:
         """Closes the connection, unless another call can use it."""
         with self._lock:
             if self._is_current(connection):
+                if connection.has_served:
+                    self._answered = (connection.epoch, connection.stream.active_at)
                 self._pass_on(connection)
             else:
                 connection.close()
@@ -155,6 +159,10 @@ class Pool:
         call_waits = bool(self._claims or self._silent) and now < self._last_deadline
         return call_waits or now < self._wanted_until
 
+    def _is_served(self) -> bool:
+        epoch, at = self._answered
+        return epoch == self._nodes.epoch and time.monotonic() - at < _SERVED_FOR
+
     def _needs_race(self) -> bool:
         return self._race is None and self._is_wanted()
 
@@ -167,7 +175,7 @@ class Pool:
         with self._lock:
             if not self._needs_race():
                 return
-            self._race = race = Race(self._nodes, self.svid, self._is_wanted)
+            self._race = race = Race(self._nodes, self.svid, self._is_wanted, self._is_served)
         result: Connection | Exception | None
         try:
             result = race.run()

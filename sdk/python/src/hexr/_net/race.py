@@ -20,6 +20,8 @@ from .stream import Stream
 
 FIRST_TURN, LONGEST_TURN = 0.3, 3.0  # seconds of a node's silence until the next attempt starts
 _LIMIT = 20.0  # seconds for a lookup, and again for an attempt
+# After a handshake that took longer than this many seconds, a client that is being served adds no connection for ten times as long.
+_SLOW_HANDSHAKE, _REST_FACTOR = 1.0, 10
 _LONGEST_PAUSE = 0.5  # seconds between two rounds
 
 
@@ -34,8 +36,9 @@ class _Attempt:
 class Race:
     """Makes one connection. It blocks, and belongs to one thread."""
 
-    def __init__(self, nodes: Nodes, svid: Svid, is_wanted: Callable[[], bool]) -> None:
-        self._is_wanted = is_wanted
+    def __init__(self, nodes: Nodes, svid: Svid, is_wanted: Callable[[], bool], is_served: Callable[[], bool]) -> None:
+        """is_served says whether the current node is answering calls on other connections."""
+        self._is_wanted, self._is_served = is_wanted, is_served
         self._nodes, self._svid, self._epoch = nodes, svid, nodes.epoch
         self._attempts: list[_Attempt] = []  # at most two, the older one first
         self._winner: Connection | None = None
@@ -50,6 +53,8 @@ class Race:
         Raises SSLCertVerificationError if it has met a server that is no node, and the others have had their time."""
         rounds = 0
         try:
+            while time.monotonic() < self._nodes.crowded_until and self._is_served() and self._is_wanted() and not self._is_over():
+                self._wait(FIRST_TURN)
             while not self._is_over():
                 if self._is_wanted():
                     self._run_round(self._nodes.round(rounds))
@@ -113,7 +118,9 @@ class Race:
         self._start_error = None
         self._attempts.append(attempt)
         while attempt in self._attempts and not self._is_over():
-            if not self._poll(attempt.stream.active_at + self._turn):  # so this process's own delays do not count
+            if self._is_served():  # a busy node delays handshakes, and a move would cost all the connections that work
+                self._poll(time.monotonic() + self._turn)
+            elif not self._poll(attempt.stream.active_at + self._turn) and not self._is_served():  # own delays do not count
                 self._nodes.note(record, attempt.stream.accepted)
                 self._turn = min(2 * self._turn, LONGEST_TURN)
                 return
@@ -155,6 +162,8 @@ class Race:
             self._drop(attempt)
         else:
             self._attempts.remove(attempt)
+            if (took := time.monotonic() - (attempt.deadline - _LIMIT)) > _SLOW_HANDSHAKE:
+                self._nodes.crowded_until = time.monotonic() + _REST_FACTOR * took
             epoch = self._nodes.choose(attempt.address, attempt.record, self._epoch)
             self._winner = Connection(attempt.stream, attempt.address, attempt.record, epoch)
         self._nodes.note(attempt.record, attempt.stream.accepted)

@@ -120,6 +120,8 @@ class Tries:
         """Whether calls stay with the node that gave this error."""
         if not transient(err):
             return type(err) is not HexrError  # such as INTERNAL; after a refusal such as NotFoundError the node works
+        if err.reason == "SHEDDING":
+            return not self._nodes.may_leave_shedding(self.epoch)
         if isinstance(err, ThrottledError):
             return len(self._nodes.proven) == 1
         # A node that lost its leader during the call gets one more try: it is alive and will know the new leader, while the
