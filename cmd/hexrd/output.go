@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,16 +67,19 @@ func (o output) object(v any) error {
 	return err
 }
 
-// table prints rows under a header. JSON rows are printed at once; rows for people are buffered and aligned until end
-// is called. end also reports the first error.
+// table prints rows under a header. It buffers them until end is called, which aligns the rows for people, and reports the first
+// error. A table can continue after end.
 type table struct {
-	o   output
-	tw  *tabwriter.Writer
-	err error
+	o       output // writes to buf
+	buf     *bufio.Writer
+	tw      *tabwriter.Writer // makes a write for each cell and each padding
+	scratch []byte            // for a line
+	err     error
 }
 
 func (o output) table(head string) *table {
-	t := &table{o: o, tw: tabwriter.NewWriter(o.w, 0, 0, 2, ' ', 0)}
+	buf := bufio.NewWriterSize(o.w, 64<<10)
+	t := &table{o: output{buf, o.json}, buf: buf, tw: tabwriter.NewWriter(buf, 0, 0, 2, ' ', 0)}
 	if !o.json {
 		_, _ = fmt.Fprintln(t.tw, head)
 	}
@@ -92,16 +96,22 @@ func (t *table) row(v any, columns ...any) {
 
 // line adds a row for people. Agents wrote some of the text, so it escapes control characters.
 func (t *table) line(columns ...any) {
+	line := t.scratch[:0]
 	for i, c := range columns {
 		if i > 0 {
-			_, _ = fmt.Fprint(t.tw, "\t")
+			line = append(line, '\t')
 		}
-		_, _ = fmt.Fprint(t.tw, hexrv1.Printable(fmt.Sprint(c)))
+		text, isText := c.(string)
+		if !isText {
+			text = fmt.Sprint(c)
+		}
+		line = append(line, hexrv1.Printable(text)...)
 	}
-	_, _ = fmt.Fprintln(t.tw)
+	t.scratch = append(line, '\n')
+	_, _ = t.tw.Write(t.scratch)
 }
 
-func (t *table) end() error { return errors.Join(t.err, t.tw.Flush()) }
+func (t *table) end() error { return errors.Join(t.err, t.tw.Flush(), t.buf.Flush()) }
 
 // pairs shows a map, in the order of its names.
 func (o output) pairs(m map[string]string) error {
