@@ -74,7 +74,7 @@ func (c *checker) checkRealKeys() {
 	var pasted, others []string
 	active := maps.Clone(c.secrets)
 	maps.DeleteFunc(active, func(path string, _ *hexrv1.SecretInfo) bool { return IsInactive(path) })
-	finder := receipts.NewFinder(c.devDir, active)
+	finder := receipts.NewFinder(c.devDir, maps.Values(active))
 	off := c.secrets.SwitchedOff(&c.Env)
 	for _, part := range c.Parts() {
 		switch value := c.Get(part.Name); {

@@ -1,7 +1,6 @@
 package envfiles
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,11 +40,13 @@ func (s Secrets) IsHidden(name string) bool { return s[name].GetBinding() != nil
 
 // Inactive returns a variable's inactive keys.
 func (s Secrets) Inactive(name string) (keys []*hexrv1.SecretInfo) {
-	for _, path := range slices.Sorted(maps.Keys(s)) {
-		if strings.HasPrefix(path, name+inactiveInfix) && IsInactive(path) && s.IsHidden(path) {
-			keys = append(keys, s[path])
+	prefix := name + inactiveInfix
+	for path, key := range s {
+		if strings.HasPrefix(path, prefix) && IsInactive(path) && s.IsHidden(path) {
+			keys = append(keys, key)
 		}
 	}
+	slices.SortFunc(keys, func(a, b *hexrv1.SecretInfo) int { return strings.Compare(a.GetPath(), b.GetPath()) })
 	return keys
 }
 

@@ -57,14 +57,23 @@ func (p *Plan) findKnownKeys(found survey) {
 // refuseCopies marks the readable variables that hold a key which stays hidden, as AUTH=Bearer ${OPENAI_API_KEY} does.
 func (p *Plan) refuseCopies(found survey) {
 	pending := p.Pending()
+	readable := slices.DeleteFunc(slices.Clone(pending), func(e *Entry) bool { return found.inherited(e.Path) != nil })
+	values := make([]parsedValue, len(readable))
+	for i, e := range readable {
+		values[i] = parseValue(string(e.Value))
+	}
 	for _, key := range pending {
 		binding := found.inherited(key.Path)
 		if key.At.Line == 0 || key.unfilled || binding == nil {
 			continue
 		}
-		for _, e := range pending {
+		hidden := parseValue(string(key.Value))
+		for i, e := range readable {
+			if !values[i].reveals(hidden) {
+				continue
+			}
 			isSetting := targets.Database(binding) != nil && visibility.Judge(p.Variable(e)).Kind == visibility.Plain // a user may be named as its password
-			if found.inherited(e.Path) == nil && !isSetting && holdsCopy(string(e.Value), string(key.Value)) {
+			if !isSetting {
 				e.Err = fmt.Errorf("it would be a readable copy of %s, which is hidden. Remove the line, or import with --hide, which stores the placeholder there", key.Path)
 			}
 		}

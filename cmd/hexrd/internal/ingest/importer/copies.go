@@ -36,10 +36,14 @@ var continuesPlaceholder = lazyregexp.New(`^(?:[\w~-]|\.[\w~-])`)
 // replaceIn returns a text with each key replaced by its placeholder. withInactive includes the inactive keys.
 func (keys movedKeys) replaceIn(text string, withInactive bool) string {
 	longestFirst := func(a, b movedKey) int { return cmp.Compare(len(b.value), len(a.value)) }
-	for _, k := range slices.SortedStableFunc(slices.Values(keys), longestFirst) {
-		if k.inactive && !withInactive {
-			continue
+	var present movedKeys
+	for _, k := range keys {
+		if (withInactive || !k.inactive) && strings.Contains(text, k.value) {
+			present = append(present, k)
 		}
+	}
+	slices.SortStableFunc(present, longestFirst)
+	for _, k := range present {
 		pieces := strings.Split(text, k.value)
 		text = pieces[0]
 		for _, rest := range pieces[1:] {
@@ -67,7 +71,7 @@ func (p planner) knownKeys(entries []*Entry, texts []string) (keys movedKeys) {
 			delete(stored, path)
 		}
 	}
-	finder := receipts.NewFinder(cmp.Or(p.Dir, p.prod.DevDir), stored)
+	finder := receipts.NewFinder(cmp.Or(p.Dir, p.prod.DevDir), maps.Values(stored))
 	for _, text := range texts {
 		found := finder.Find(text)
 		for _, path := range slices.Sorted(maps.Keys(found)) {
@@ -133,20 +137,32 @@ func (p planner) hasOnlyKnownPlaceholders(value string, entries []*Entry) bool {
 // keepNeededKeys leaves a new key readable if a variable has a copy for which a placeholder would not do. A key that is already
 // hidden cannot become readable. readable has the values that the program would get, by variable.
 func (p planner) keepNeededKeys(entries []Entry, readable map[string]string) error {
-	isHidden := func(name string) bool {
-		return slices.ContainsFunc(entries, func(e Entry) bool { return e.Path == name && e.binding != nil })
+	hidden := map[string]bool{}
+	for _, e := range entries {
+		hidden[e.Path] = e.binding != nil
+	}
+	names := slices.Sorted(maps.Keys(readable))
+	values := make([]parsedValue, len(names))
+	for i, name := range names {
+		values[i] = parseValue(readable[name])
 	}
 	for i := range entries {
 		e := &entries[i]
 		if !e.bringsKey() {
 			continue
 		}
-		names := slices.Sorted(maps.Keys(readable))
-		at := slices.IndexFunc(names, func(name string) bool { return p.needsCopy(name, readable[name], e) && !isHidden(name) })
+		key, at := parseValue(string(e.Value)), -1
+		for j, name := range names {
+			if values[j].reveals(key) && !hidden[name] && p.needsCopy(name, readable[name], e) {
+				at = j
+				break
+			}
+		}
 		switch {
 		case at < 0:
 		case !p.secrets().IsHidden(e.Path) && p.activated[e.Path] == nil:
 			e.binding, e.advice = nil, "("+names[at]+" holds the same key, and cannot use a placeholder)"
+			hidden[e.Path] = false
 		case p.changesKey(e):
 			return fmt.Errorf("%s: %s is hidden, but %s holds the same key, and cannot use a placeholder. Remove %[3]s, or give it a key of its own",
 				e.At, e.Path, names[at])
@@ -157,9 +173,9 @@ func (p planner) keepNeededKeys(entries []Entry, readable map[string]string) err
 	return nil
 }
 
-// needsCopy reports whether a variable reveals an entry's key, and the import cannot give it the placeholder instead.
+// needsCopy reports whether the import cannot give the placeholder to a variable that reveals an entry's key.
 func (p planner) needsCopy(name, value string, key *Entry) bool {
-	if name == key.Path || !holdsCopy(value, string(key.Value)) {
+	if name == key.Path {
 		return false
 	}
 	if targets.Database(key.binding) != nil { // its placeholder works only in the URL that hexrd sets
@@ -169,14 +185,26 @@ func (p planner) needsCopy(name, value string, key *Entry) bool {
 	return envfiles.NeedsValue(name, value) || !inFile && p.kept.All[name].GetScope() != p.scope()
 }
 
-// holdsCopy reports whether text reveals a hidden value. For a PostgreSQL URL, that is its password. A short password or one such as
+// parsedValue is a value with the database password in it, if any. An import compares each value with each key, so it parses them once.
+type parsedValue struct {
+	text              string
+	inURL, inKeywords string // the password, if the text is such a PostgreSQL connection string
+}
+
+func parseValue(text string) parsedValue {
+	v := parsedValue{text: text}
+	_, v.inURL, _ = pgurl.Parse(text)
+	_, v.inKeywords = pgurl.Keywords(text)
+	return v
+}
+
+// reveals reports whether v gives away a hidden value. For a PostgreSQL URL, that is its password. A short password or one such as
 // "postgres" appears in unrelated text, so it must be all of the text or another connection string's password.
-func holdsCopy(text, hidden string) bool {
-	if _, password, _ := pgurl.Parse(hidden); password != "" {
-		_, keyword := pgurl.Keywords(text)
-		if _, other, _ := pgurl.Parse(text); text == password || keyword == password || other == password || len(password) >= 12 && strings.Contains(text, password) {
+func (v parsedValue) reveals(hidden parsedValue) bool {
+	if password := hidden.inURL; password != "" {
+		if v.text == password || v.inKeywords == password || v.inURL == password || len(password) >= 12 && strings.Contains(v.text, password) {
 			return true
 		}
 	}
-	return strings.Contains(text, hidden)
+	return strings.Contains(v.text, hidden.text)
 }

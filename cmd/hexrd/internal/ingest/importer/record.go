@@ -26,13 +26,14 @@ func (r Recorder) Put(ctx context.Context, stored *hexrv1.PutResponse, value []b
 // Import records those of a plan's entries that were stored.
 func (r Recorder) Import(ctx context.Context, entries ...*Entry) (err error) {
 	var plain []*hexrv1.PutResponse
+	salt := receipts.NewSalt()
 	for _, e := range entries {
 		switch {
 		case r.DevDir == "" || e.Stored == nil:
 		case e.Stored.GetBinding() == nil:
 			plain = append(plain, e.Stored)
 		case err == nil:
-			err = receipts.Keep(r.DevDir, e.Stored, e.Value, r.Checked)
+			err = receipts.Keep(r.DevDir, e.Stored, salt, e.Value, r.Checked)
 		}
 	}
 	return notRecorded(errors.Join(err, quarantine.Accept(ctx, r.DevDir, plain...)))

@@ -1,6 +1,9 @@
 package receipts
 
 import (
+	"crypto/sha256"
+	"iter"
+	"maps"
 	"net/url"
 	"path"
 	"slices"
@@ -17,7 +20,7 @@ import (
 var assignment = lazyregexp.New(`(\w*)[ \t]*=[ \t]*["']?([^\s"']+)`)
 
 // KeysLeftIn returns the paths of the hidden keys with a receipt whose values a .env file holds, under any name.
-func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
+func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) []string {
 	text, _ := textfile.ReadRegular(file)
 	var env dotenv.Env
 	_ = env.Parse(file, text)
@@ -32,7 +35,8 @@ func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []strin
 			values = append(values, password, path.Base(u.Path))
 		}
 	}
-	return keysAmong(append(values, wordsIn(string(text))...), devDir, hidden)
+	found := NewFinder(devDir, slices.Values(hidden)).among(append(values, wordsIn(string(text))...))
+	return slices.Sorted(maps.Keys(found))
 }
 
 // word matches what may be a key inside other text, such as a header or a comment.
@@ -41,41 +45,40 @@ var word = lazyregexp.New(`[\w.:+/-]{7,}[\w+/-]=*`)
 func wordsIn(text string) []string { return word().FindAllString(text, -1) }
 
 // Finder recognizes hidden keys inside other text.
-type Finder map[string]receipt
+type Finder struct {
+	salts map[Salt]bool
+	paths map[string][]string // by receipt
+}
 
 // NewFinder reads the receipts of those secrets that are hidden keys.
-func NewFinder(devDir string, secrets map[string]*hexrv1.SecretInfo) Finder {
-	f := Finder{}
-	for path, s := range secrets {
-		if s.GetBinding() != nil && devDir != "" {
-			f[path] = readReceipt(devDir, s)
+func NewFinder(devDir string, secrets iter.Seq[*hexrv1.SecretInfo]) Finder {
+	f := Finder{map[Salt]bool{}, map[string][]string{}}
+	for s := range secrets {
+		if s.GetBinding() == nil || devDir == "" {
+			continue
+		}
+		if r := readReceipt(devDir, s); len(r) > sha256.Size {
+			f.salts[Salt(r[sha256.Size:])] = true
+			f.paths[string(r)] = append(f.paths[string(r)], s.GetPath())
 		}
 	}
 	return f
 }
 
 // Find returns the keys that are all of a text or one of its words, by path.
-func (f Finder) Find(text string) map[string]string {
+func (f Finder) Find(text string) map[string]string { return f.among(append(wordsIn(text), text)) }
+
+// among returns those of the candidates that are keys, by path.
+func (f Finder) among(candidates []string) map[string]string {
 	found := map[string]string{}
-	for _, candidate := range append(wordsIn(text), text) {
-		for path, r := range f {
-			if r.matches([]byte(candidate)) {
+	for _, candidate := range candidates {
+		for salt := range f.salts {
+			for _, path := range f.paths[string(newReceipt([]byte(salt), []byte(candidate)))] {
 				found[path] = candidate
 			}
 		}
 	}
 	return found
-}
-
-func keysAmong(values []string, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
-	for _, key := range hidden {
-		receipt := readReceipt(devDir, key)
-		isKey := func(value string) bool { return receipt.matches([]byte(value)) }
-		if !slices.Contains(paths, key.GetPath()) && slices.ContainsFunc(values, isKey) {
-			paths = append(paths, key.GetPath())
-		}
-	}
-	return paths
 }
 
 // KeysNamedIn returns the paths of the hidden keys that KeysLeftIn may not recognize, and whose variables have a value in a .env file.

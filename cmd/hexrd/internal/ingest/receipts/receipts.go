@@ -93,9 +93,15 @@ func HasEarlier(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
 	return false
 }
 
+// Salt is shared by the receipts of one import, so that a Finder hashes a text once for all of its keys.
+type Salt string
+
+// NewSalt returns a random one.
+func NewSalt() Salt { return Salt(rand.Text()) }
+
 // Keep writes the receipt for a version. checked is as for HasChecked.
-func Keep(devDir string, v quarantine.Version, value []byte, checked bool) error {
-	return newReceipt([]byte(rand.Text()), value).write(devDir, v, checked)
+func Keep(devDir string, v quarantine.Version, salt Salt, value []byte, checked bool) error {
+	return newReceipt([]byte(salt), value).write(devDir, v, checked)
 }
 
 // Copy gives a version the receipt of the one that a rollback has copied.
