@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
@@ -24,10 +25,21 @@ const (
 	firstSVIDWait = 30 * time.Second
 )
 
-// workloadSource follows a SPIFFE Workload API.
+// workloadSource has one of the SVIDs of a SPIFFE Workload API.
 type workloadSource struct {
+	*workloadStream
+	idPrefix string
+	release  func() error // may be called twice
+}
+
+// workloadStream follows a Workload API for one or more clients.
+type workloadStream struct {
 	*workloadapi.X509Source
 	api *workloadapi.Client
+
+	mu    sync.Mutex
+	svids []*x509svid.SVID // of the last update
+	users int              // the last one closes the stream
 }
 
 // openWorkload waits for the first SVID. idPrefix is Config.IDPrefix.
@@ -41,11 +53,12 @@ func openWorkload(ctx context.Context, idPrefix string, options ...workloadapi.C
 	if err != nil {
 		return nil, err
 	}
-	pick := func(svids []*x509svid.SVID) *x509svid.SVID {
-		if i := slices.IndexFunc(svids, func(s *x509svid.SVID) bool { return s.ID.Path() == idPrefix }); i >= 0 {
-			return svids[i]
-		}
-		return svids[max(0, slices.IndexFunc(svids, func(s *x509svid.SVID) bool { return strings.HasPrefix(s.ID.Path(), idPrefix) }))]
+	s := &workloadStream{api: api, users: 1}
+	keepAll := func(svids []*x509svid.SVID) *x509svid.SVID {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.svids = svids
+		return svids[0]
 	}
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, firstSVIDWait)
@@ -55,16 +68,73 @@ func openWorkload(ctx context.Context, idPrefix string, options ...workloadapi.C
 			cancel()
 		}
 	}).Stop()
-	src, err := workloadapi.NewX509Source(ctx, workloadapi.WithClient(api), workloadapi.WithDefaultX509SVIDPicker(pick))
+	s.X509Source, err = workloadapi.NewX509Source(ctx, workloadapi.WithClient(api), workloadapi.WithDefaultX509SVIDPicker(keepAll))
 	if err != nil {
 		_ = api.Close()
 		return nil, fmt.Errorf("the SPIFFE Workload API returned no SVID within %.0f s: "+
 			"check that its server is running and that this process is registered", time.Since(begin).Seconds())
 	}
-	return workloadSource{src, api}, nil
+	return s.source(idPrefix), nil
 }
 
-func (s workloadSource) Close() error { return errors.Join(s.X509Source.Close(), s.api.Close()) }
+// DialAs returns another client with c's Config, except for its IDPrefix. Close it as you would any other.
+//
+// A Workload API sends all of a process's SVIDs to each stream. So if c has the SVID with exactly that path, the two share a stream.
+func (c *Client) DialAs(ctx context.Context, idPrefix string) (*Client, error) {
+	cfg := c.cfg
+	cfg.IDPrefix = idPrefix
+	if s, ok := c.source.(workloadSource); ok && s.join(idPrefix) {
+		return newClient(ctx, cfg, s.source(idPrefix))
+	}
+	src, err := openSource(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return newClient(ctx, cfg, src)
+}
+
+// join adds a user if the stream is open, and has the SVID with that path.
+func (s *workloadStream) join(path string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.users == 0 || s.pick(path).ID.Path() != path {
+		return false
+	}
+	s.users++
+	return true
+}
+
+// source returns the source for a user that is already counted.
+func (s *workloadStream) source(idPrefix string) workloadSource {
+	return workloadSource{s, idPrefix, sync.OnceValue(s.leave)}
+}
+
+func (s *workloadStream) leave() error {
+	s.mu.Lock()
+	s.users--
+	last := s.users == 0
+	s.mu.Unlock()
+	if !last {
+		return nil
+	}
+	return errors.Join(s.X509Source.Close(), s.api.Close())
+}
+
+// pick needs mu.
+func (s *workloadStream) pick(idPrefix string) *x509svid.SVID {
+	if i := slices.IndexFunc(s.svids, func(svid *x509svid.SVID) bool { return svid.ID.Path() == idPrefix }); i >= 0 {
+		return s.svids[i]
+	}
+	return s.svids[max(0, slices.IndexFunc(s.svids, func(svid *x509svid.SVID) bool { return strings.HasPrefix(svid.ID.Path(), idPrefix) }))]
+}
+
+func (s workloadSource) GetX509SVID() (*x509svid.SVID, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pick(s.idPrefix), nil
+}
+
+func (s workloadSource) Close() error { return s.release() }
 
 // everySecond replaces go-spiffe's backoff, whose pauses would grow to 7 s within firstSVIDWait.
 type everySecond struct{}

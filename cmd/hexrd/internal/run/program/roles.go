@@ -26,20 +26,20 @@ type role struct {
 // roles are all roles of a program. Most programs have one.
 type roles []*role
 
-func dialRole(ctx context.Context, who caller.Caller) (*role, error) {
-	c, err := who.Dial(ctx)
+func newRole(who caller.Caller, c *client.Client) *role {
 	if who.WorkloadAPI() == "" { // the cluster issues the tokens
-		return &role{client: c, token: c.BrokerToken}, err
+		return &role{client: c, token: c.BrokerToken}
 	}
-	return &role{client: c, token: who.Token}, err
+	return &role{client: c, token: who.Token}
 }
 
 // dialRoles connects as the process's first identity, and as its other roles.
 func (a *Access) dialRoles(ctx context.Context) error {
-	first, err := dialRole(ctx, a.Agent.Caller)
+	c, err := a.Agent.Dial(ctx)
 	if err != nil {
 		return err
 	}
+	first := newRole(a.Agent.Caller, c)
 	a.roles = roles{first}
 	others, err := a.Agent.OtherIdentities(ctx)
 	if err != nil || len(others) == 0 || a.cfg.Nested.OneRole {
@@ -68,10 +68,11 @@ func (a *Access) dialRoles(ctx context.Context) error {
 func (a *Access) dialNewRole(ctx context.Context, rs roles, svid spiffeid.ID) (*role, error) {
 	chosen := len(a.cfg.Roles) > 0 || a.inDev()
 	counts := func(id hexrv1.ID) bool { return chosen || id.Scope() == rs[0].id.Scope() }
-	r, err := dialRole(ctx, a.Agent.As(svid))
+	c, err := rs[0].client.DialAs(ctx, svid.Path())
 	if err != nil {
 		return nil, err
 	}
+	r := newRole(a.Agent.As(svid), c)
 	r.svid, err = svid, r.identify(ctx)
 	known := slices.ContainsFunc(rs, func(other *role) bool { return other.id == r.id })
 	if r.id.Agent != "" && !known && counts(r.id) {
