@@ -146,8 +146,7 @@ func scan(r Rows, directory []byte, page uint64, from string, fn func(path strin
 	var p fsmpb.Page
 	r.Get(TableDirectory, pageKey(directory, page), &p)
 	if len(p.GetChildren()) == 0 {
-		at, _ := slices.BinarySearch(p.GetPaths(), from)
-		return !slices.ContainsFunc(p.GetPaths()[at:], func(path string) bool { return !fn(path) })
+		return scanSorted(p.GetPaths(), from, fn)
 	}
 	for _, child := range p.GetChildren()[childFor(&p, from):] {
 		if !scan(r, directory, child, from, fn) {
@@ -155,4 +154,10 @@ func scan(r Rows, directory []byte, page uint64, from string, fn func(path strin
 		}
 	}
 	return true
+}
+
+// scanSorted is scan for paths in memory.
+func scanSorted(paths []string, from string, fn func(path string) bool) (more bool) {
+	at, _ := slices.BinarySearch(paths, from)
+	return !slices.ContainsFunc(paths[at:], func(path string) bool { return !fn(path) })
 }

@@ -61,6 +61,11 @@ type ListQuery struct {
 	Overdue        bool // only those whose rotation is overdue
 	Folders        bool // paths with a slash after Prefix appear only as their folder
 	AllScopes      bool // also the scopes that are narrower than the one in Scopes; it ignores Folders
+
+	// Outlines makes the listing brief, if it is set: the listing may then omit the readable secrets in folders, except those at
+	// Paths. See listbrief.go.
+	Outlines Outlines
+	Paths    []string
 }
 
 // ListPage is a page of metadata in the order of path, then scope (with AllScopes: scope, then path); never values.
@@ -108,8 +113,25 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 	if err != nil {
 		return ListPage{}, err
 	}
-	l := lister{r, q}
-	var page ListPage
+	l := lister{r: r, q: q}
+	var outlined int
+	if q.Outlines != nil {
+		l.brief, outlined = briefPaths(r, q)
+	}
+	page := l.page(ctx, after)
+	page.Looked += outlined
+	return page, ctx.Err()
+}
+
+type lister struct {
+	r     Rows
+	q     ListQuery
+	brief map[string][]string // replaces the scopes' directories, unless it is nil
+}
+
+// page reads the page that follows a key. It stops early if ctx ends.
+func (l lister) page(ctx context.Context, after listKey) (page ListPage) {
+	q := l.q
 	atOnce := max(q.Limit+1, pagePaths) // the directory is read anew for each round, so a small page must not make many
 	if q.Folders {
 		atOnce = pagePaths // the rest of a round may lie in one folder
@@ -122,7 +144,7 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 			}
 			if len(page.Secrets)+len(page.Folders) == q.Limit || page.Looked >= maxListLooks {
 				page.Next = after.String()
-				return page, nil
+				return page
 			}
 			after = p
 			page.Looked++
@@ -139,14 +161,9 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 			}
 		}
 		if len(keys) < atOnce || ctx.Err() != nil {
-			return page, ctx.Err()
+			return page
 		}
 	}
-}
-
-type lister struct {
-	r Rows
-	q ListQuery
 }
 
 // next returns up to limit keys after a key, over all scopes.
@@ -168,7 +185,7 @@ func (l lister) next(after listKey, limit int) []listKey {
 
 // paths of a scope from a path on that have the prefix.
 func (l lister) paths(scope, from string, inclusive bool, limit int) (paths []string) {
-	scan(l.r, directoryKey(l.r, scope), 0, from, func(p string) bool {
+	take := func(p string) bool {
 		if p == from && !inclusive {
 			return true
 		}
@@ -177,7 +194,12 @@ func (l lister) paths(scope, from string, inclusive bool, limit int) (paths []st
 		}
 		paths = append(paths, p)
 		return true
-	})
+	}
+	if l.brief != nil {
+		scanSorted(l.brief[scope], from, take)
+	} else {
+		scan(l.r, directoryKey(l.r, scope), 0, from, take)
+	}
 	return paths
 }
 
@@ -188,7 +210,7 @@ func (l lister) secret(fullScope, path string) *fsmpb.Secret {
 		return nil
 	}
 	r := readRecord(l.r, recordKey(l.r, scope, path), l.q.TrustDomain)
-	if r == nil || !r.listState().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
+	if r == nil || !r.listed() || !r.listState().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}
 	return r.metadata(l.r, l.q.Now)

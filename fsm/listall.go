@@ -55,7 +55,7 @@ func listAllScopes(ctx context.Context, r Rows, q ListQuery) (page ListPage, _ e
 			if !strings.HasPrefix(path, q.Prefix) || !look(scope, path) {
 				return false
 			}
-			if secret := (lister{r, q}).secret(scope, path); secret != nil {
+			if secret := (lister{r: r, q: q}).secret(scope, path); secret != nil {
 				page.Secrets = append(page.Secrets, secret)
 			}
 			return true

@@ -25,6 +25,7 @@ from hexr import (
     Secret,
     VaultClient,
     VersionConflictError,
+    _api,
     errors,
 )
 from hexr import vault as functions
@@ -136,6 +137,28 @@ def test_list_has_all_pages(client: Any) -> None:
         client.put(name, "x")
     assert client.list() == ["a", "b/1", "b/2"]
     assert client.list("b/") == ["b/1", "b/2"]
+
+
+def test_a_list_resumes_at_its_page(client: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    paths = [f"p/{i:03}" for i in range(101)]  # a page has 100
+    for path in paths:
+        client.put(path, "x")
+    failures: list[hexr.HexrError] = [
+        errors.ThrottledError("slow down", reason="RATE_LIMITED"),
+        errors.UnavailableError("the node stops", reason="STOPPING"),
+    ]
+    later_pages: list[bool] = []
+    answer = _api.Request.answer
+
+    def fail_later_pages(request: _api.Request[Any], status: int, body: bytes) -> Any:
+        is_later = "page_token" in request.target
+        if request.target.startswith("/v1/secrets?"):
+            later_pages.append(is_later)
+        return failures.pop() if is_later and failures else answer(request, status, body)
+
+    monkeypatch.setattr(_api.Request, "answer", fail_later_pages)
+    assert client.list() == paths
+    assert later_pages == [False, True, True, True]
 
 
 def test_missing(client: Any) -> None:

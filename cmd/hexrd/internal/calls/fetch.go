@@ -3,6 +3,7 @@ package calls
 import (
 	"context"
 	"slices"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -16,9 +17,11 @@ func WhoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, erro
 	return Patiently(ctx, func() (*hexrv1.WhoAmIResponse, error) { return c.WhoAmI(ctx) })
 }
 
-// List returns the metadata of a scope's secrets, including deleted ones. The empty scope has all that an agent may read.
-func List(ctx context.Context, c *client.Client, scope string) ([]*hexrv1.SecretInfo, error) {
-	return list(ctx, c, client.ListOptions{Scope: scope})
+// ListBrief returns the metadata of a scope's secrets, including deleted ones. The empty scope has all that an agent may read.
+// The node may omit the readable secrets in folders, except those at paths.
+func ListBrief(ctx context.Context, c *client.Client, scope string, paths ...string) ([]*hexrv1.SecretInfo, error) {
+	inFolders := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !strings.Contains(path, "/") })
+	return list(ctx, c, client.ListOptions{Scope: scope, Brief: true, Paths: inFolders})
 }
 
 func list(ctx context.Context, c *client.Client, o client.ListOptions) ([]*hexrv1.SecretInfo, error) {

@@ -19,7 +19,7 @@ import (
 // Stored is what an agent has.
 type Stored struct {
 	Agent hexrv1.ID
-	All   map[string]*hexrv1.SecretInfo // what a get would find, by path
+	All   map[string]*hexrv1.SecretInfo // what a get would find, by path. It may lack readable secrets in folders
 	Plain map[string]string             // the values that its programs get in the dev cluster, by variable
 }
 
@@ -49,7 +49,10 @@ func ReadStored(ctx context.Context, c *client.Client) (Stored, error) {
 }
 
 // ListOwn returns what an agent's gets would find, by path, and the brokered secrets in all its scopes. It reads no values.
-func ListOwn(ctx context.Context, c *client.Client, log *notice.Log) (all map[string]*hexrv1.SecretInfo, hidden []*hexrv1.SecretInfo, _ error) {
+// Of the readable secrets in folders, it may have only those at paths.
+func ListOwn(
+	ctx context.Context, c *client.Client, log *notice.Log, paths ...string,
+) (all map[string]*hexrv1.SecretInfo, hidden []*hexrv1.SecretInfo, _ error) {
 	all = map[string]*hexrv1.SecretInfo{}
 	undeleted := map[string]*hexrv1.SecretInfo{} // what a get would find if deleted secrets hid no others
 	// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
@@ -58,7 +61,7 @@ func ListOwn(ctx context.Context, c *client.Client, log *notice.Log) (all map[st
 			found[info.GetPath()] = info
 		}
 	}
-	infos, err := List(ctx, c, "")
+	infos, err := ListBrief(ctx, c, "", paths...)
 	if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
 		who, err := WhoAmI(ctx, c)
 		return nil, nil, cmp.Or(err, NotAgent(who))

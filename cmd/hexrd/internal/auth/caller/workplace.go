@@ -114,8 +114,9 @@ func (w Workplace) HasSecrets(ctx context.Context, agent string) (bool, error) {
 	return first != nil, err
 }
 
-// Secrets lists those of the projects' agents. It asks as an operator, so that an agent's audit rows show only what the agent did.
-func (w Workplace) Secrets(ctx context.Context, projects ...devproject.Project) (all []*hexrv1.SecretInfo, _ error) {
+// Hidden lists the hidden keys of the projects' agents, without deleted ones. It asks as an operator, so that an agent's audit rows
+// show only what the agent did.
+func (w Workplace) Hidden(ctx context.Context, projects ...devproject.Project) (all []*hexrv1.SecretInfo, _ error) {
 	c, err := w.Control.Client(ctx, projectOperator)
 	if err != nil {
 		return nil, err
@@ -126,19 +127,13 @@ func (w Workplace) Secrets(ctx context.Context, projects ...devproject.Project) 
 		return nil, err
 	}
 	for _, p := range projects {
-		infos, err := calls.List(ctx, c, agents+p.Agent+"/*")
+		infos, err := calls.ListBrief(ctx, c, agents+p.Agent+"/*")
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, infos...)
 	}
-	return all, nil
-}
-
-// Hidden is Secrets for the hidden keys that are not deleted.
-func (w Workplace) Hidden(ctx context.Context, projects ...devproject.Project) ([]*hexrv1.SecretInfo, error) {
-	all, err := w.Secrets(ctx, projects...)
-	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil }), err
+	return slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil }), nil
 }
 
 // HiddenKeys is Workplace.Hidden, and starts the dev cluster if necessary.
