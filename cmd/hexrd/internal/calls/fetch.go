@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -20,7 +21,9 @@ func WhoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, erro
 // ListBrief returns the metadata of a scope's secrets, including deleted ones. The empty scope has all that an agent may read.
 // The node may omit the readable secrets in folders, except those at paths.
 func ListBrief(ctx context.Context, c *client.Client, scope string, paths ...string) ([]*hexrv1.SecretInfo, error) {
-	inFolders := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !strings.Contains(path, "/") })
+	inFolders := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return !strings.Contains(path, "/") || !utf8.ValidString(path) // a request cannot hold other text
+	})
 	return list(ctx, c, client.ListOptions{Scope: scope, Brief: true, Paths: inFolders})
 }
 
