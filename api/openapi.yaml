@@ -37,6 +37,7 @@ paths:
         - {name: overdue, in: query, description: List only secrets whose rotation is overdue. An operator who omits the scope gets results from all scopes., schema: {type: boolean}}
         - {name: folders, in: query, description: Paths with a slash after the prefix appear only as their folder., schema: {type: boolean}}
         - {name: all_scopes, in: query, description: Also list every narrower scope. A provisioner who omits the scope gets its whole tenant. Not for agents or with folders., schema: {type: boolean}}
+        - {name: brief, in: query, description: The node may omit readable secrets whose paths have a slash., schema: {type: boolean}}
       responses:
         "200":
           description: Metadata, never values.

@@ -20,6 +20,7 @@ type vaultService struct {
 	limits                   *ratelimit.Limiter
 	gate                     *overload.Gate // or nil
 	scans                    ratelimit.Scanner
+	outlines                 fsm.Outlines
 	stopping                 <-chan struct{}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -12,6 +13,14 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
+
+// outlinedScopes is for how many scopes a node keeps what it needs for brief lists.
+const outlinedScopes = 4096
+
+func newOutlines() fsm.Outlines {
+	cache, _ := lru.New[string, fsm.Outline](outlinedScopes) // the size is positive
+	return cache
+}
 
 // List returns a page of secrets' metadata. The log grants the scopes; this node reads them from its
 // own store.
@@ -37,6 +46,9 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 		TrustDomain: v.replica.trustDomain, Now: v.replica.Store().State().Time, Scopes: r.GetListGrant().GetScopes(), Prefix: op.GetPrefix(), After: after,
 		Limit: pageSize(req.GetPageSize()), IncludeDeleted: req.GetIncludeDeleted(),
 		Overdue: req.GetOverdue(), AllOverdue: op.GetAllOverdue(), AllScopes: op.GetAllScopes(), Folders: req.GetFolders(),
+	}
+	if req.GetBrief() {
+		q.Outlines, q.Paths = v.outlines, req.GetPaths()
 	}
 	var page fsm.ListPage
 	err = v.scans.Run(ctx, c.permit, func() (_ int, err error) {

@@ -1301,7 +1301,11 @@ type ListRequest struct {
 	Folders        bool                   `protobuf:"varint,7,opt,name=folders,proto3" json:"folders,omitempty"`                                     // paths with a slash after the prefix appear only as their folder
 	// Also list every narrower scope, in the order of scope, then path. A provisioner who names no scope gets its whole tenant.
 	// It is not for agents, and excludes folders.
-	AllScopes     bool `protobuf:"varint,8,opt,name=all_scopes,json=allScopes,proto3" json:"all_scopes,omitempty"`
+	AllScopes bool `protobuf:"varint,8,opt,name=all_scopes,json=allScopes,proto3" json:"all_scopes,omitempty"`
+	// The node may omit the readable secrets in folders, except deleted ones and those at paths. Such a list costs the same however
+	// many of them there are. It has no effect with all_scopes.
+	Brief         bool     `protobuf:"varint,9,opt,name=brief,proto3" json:"brief,omitempty"`
+	Paths         []string `protobuf:"bytes,10,rep,name=paths,proto3" json:"paths,omitempty"` // never audited
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1390,6 +1394,20 @@ func (x *ListRequest) GetAllScopes() bool {
 		return x.AllScopes
 	}
 	return false
+}
+
+func (x *ListRequest) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
+}
+
+func (x *ListRequest) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
 }
 
 type ListResponse struct {
@@ -5253,7 +5271,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\x91\x02\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\xcf\x02\n" +
 	"\vListRequest\x12 \n" +
 	"\x06prefix\x18\x01 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x06prefix\x12\x1e\n" +
 	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x1b\n" +
@@ -5264,7 +5282,11 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\aoverdue\x18\x06 \x01(\bR\aoverdue\x12\x18\n" +
 	"\afolders\x18\a \x01(\bR\afolders\x12\x1d\n" +
 	"\n" +
-	"all_scopes\x18\b \x01(\bR\tallScopes\"\x7f\n" +
+	"all_scopes\x18\b \x01(\bR\tallScopes\x12\x14\n" +
+	"\x05brief\x18\t \x01(\bR\x05brief\x12&\n" +
+	"\x05paths\x18\n" +
+	" \x03(\tB\x10\xbaH\r\x92\x01\n" +
+	"\x10\xe8\a\"\x05r\x03(\x80\x04R\x05paths\"\x7f\n" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
