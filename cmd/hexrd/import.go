@@ -19,7 +19,7 @@ func newImportCommand() *cobra.Command {
 	var flags importFlags
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Import secrets from a .env file, Vault, a JSON export or Kubernetes",
+		Short: "Import secrets from a .env file, your dev cluster, Vault, JSON or Kubernetes",
 		Long: `Store each non-empty variable of a .env file as a secret that agents can read. A secret that
 is already brokered stays brokered, and the output lists its hosts.
 
@@ -34,10 +34,18 @@ skips those that exist, so you can run the command again after an interruption:
 
   hexrd import --from vault secret/team --agent acme/bot    # uses VAULT_ADDR and VAULT_TOKEN
   doppler secrets download --no-file | hexrd import --from json - --agent acme/bot
-  kubectl get secrets -o yaml | hexrd import --from kubernetes - --split --agent acme/bot`,
+  kubectl get secrets -o yaml | hexrd import --from kubernetes - --split --agent acme/bot
+
+--from dev copies an agent of your dev cluster to the cluster of a context: its hidden keys with
+their bindings, limits and expiries, and its other variables. It lists them, and asks on a
+terminal. It shows no key and writes no file. It is refused inside "hexrd run".
+
+  hexrd --context prod import --from dev dev/shop --agent acme/shop`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case flags.from == "dev":
+				return importFromDev(cmd, args[0], flags)
 			case flags.hide && flags.from+flags.Prefix != "":
 				return exit.Usagef("--hide stores the variables of a .env file under their own names: remove --from and --prefix")
 			case !flags.hide && (cmd.Flags().Changed("proxy") || len(flags.allowedHosts) > 0):
@@ -57,7 +65,7 @@ skips those that exist, so you can run the command again after an interruption:
 	f.StringSliceVar(&flags.allowedHosts, "allow-host", nil, "with --hide: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
 	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
-	f.StringVar(&flags.from, "from", "", "vault (with MOUNT/PATH instead of FILE), json or kubernetes (FILE may be - for standard input)")
+	f.StringVar(&flags.from, "from", "", "dev (with TENANT/AGENT instead of FILE), vault (with MOUNT/PATH), json or kubernetes (FILE may be - for standard input)")
 	f.BoolVar(&flags.Split, "split", false, "with --from: store each field of a secret as PATH/FIELD")
 	f.BoolVar(&flags.MapNames, "map-names", false, "with --from: turn names such as /prod/db or 'My App' into valid paths, and list them")
 	f.BoolVar(&flags.Replace, "replace", false, "replace a key that was rotated since its last import; with --from: write a new version of all secrets that exist")

@@ -34,7 +34,7 @@ var exportReaders = map[string]func(io.Reader) ([]importer.Entry, error){"json":
 // importFrom copies the secrets of another store.
 func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
 	if flags.from != "vault" && exportReaders[flags.from] == nil {
-		return exit.Usagef("--from: use vault, json or kubernetes, or leave it out for a .env file")
+		return exit.Usagef("--from: use dev, vault, json or kubernetes, or leave it out for a .env file")
 	}
 	if _, err := clientConfig(cmd); err != nil { // before a long read
 		return err

@@ -43,8 +43,8 @@ func sightIn(r *hexrv1.AuditRow) *sight {
 		return &sight{Text: "token seen", Class: "seen"}
 	case auditreview.OwnRead(r) == auditreview.Restored:
 		return &sight{Text: auditreview.Restored, Class: "seen"}
-	case auditreview.OwnRead(r) == auditreview.ReadBack:
-		return &sight{Text: auditreview.ReadBack, Class: "muted"}
+	case auditreview.OwnRead(r) != "":
+		return &sight{Text: auditreview.OwnRead(r), Class: "muted"}
 	case op == audit.OpUse.String():
 		return &sight{Text: "used, not seen", Class: "unseen"}
 	}

@@ -15,6 +15,8 @@ import (
 const (
 	ReadBack    = "read back by an import"
 	Restored    = "restored to a file"
+	Copied      = "read for another cluster"
+	notCopied   = "not read for another cluster"
 	notReadBack = "not read back by an import"
 	notRestored = "not restored to a file"
 )
@@ -23,6 +25,7 @@ const (
 var ownReads = map[string]struct{ granted, refused string }{
 	dev.ImportBroker:  {ReadBack, notReadBack},
 	dev.RestoreBroker: {Restored, notRestored},
+	dev.CopyBroker:    {Copied, notCopied},
 }
 
 // Describe returns a row for people to read. For a read by an import or a restore, that is a copy with another detail.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"path"
 	"slices"
+	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -28,16 +28,16 @@ type Reader struct {
 	token       string // the agent's, for the broker
 }
 
-// OpenReader connects as the broker of this name, and as a role of the agent with the same name. The caller must close the reader.
-func OpenReader(ctx context.Context, devDir, agent, name string) (_ *Reader, err error) {
+// OpenReader connects as the broker of this name, and as a role: TENANT/AGENT/ROLE. The caller must close the reader.
+func OpenReader(ctx context.Context, devDir, role, name string) (_ *Reader, err error) {
 	r := &Reader{}
 	defer func() {
 		if err != nil {
 			r.Close()
 		}
 	}()
-	tenant := path.Dir(agent)
-	if r.Agent, err = dev.Dial(ctx, devDir, "/agent/"+agent+"/"+name); err != nil {
+	tenant, _, _ := strings.Cut(role, "/")
+	if r.Agent, err = dev.Dial(ctx, devDir, "/agent/"+role); err != nil {
 		return nil, err
 	}
 	if r.provisioner, err = dev.Dial(ctx, devDir, "/hexr/provisioner/"+tenant+"/dev"); err != nil {
@@ -65,11 +65,17 @@ func (r *Reader) Close() {
 
 // Read returns the current value of a hidden key. It is empty for a key that the broker exchanges for tokens.
 func (r *Reader) Read(ctx context.Context, key *hexrv1.SecretInfo) (string, error) {
+	used, err := r.Use(ctx, key)
+	return used.Value.Text(), err
+}
+
+// Use returns all that a broker gets for a hidden key, even if its cap is used up.
+func (r *Reader) Use(ctx context.Context, key *hexrv1.SecretInfo) (client.Used, error) {
 	used, err := r.use(ctx, key)
 	if calls.Reason(err) == "LIMIT_REACHED" {
-		used, err = r.useBeyondCap(ctx, key)
+		return r.useBeyondCap(ctx, key)
 	}
-	return used.Value.Text(), err
+	return used, err
 }
 
 // use names a request that the key's first target allows.

@@ -46,7 +46,7 @@ func Restore(ctx context.Context, devDir string, p devproject.Project, log *noti
 	}
 	defer func() { _ = lock.Close() }()
 	r := restorer{project: p, keys: map[string]string{}, log: log}
-	if r.reader, err = OpenReader(ctx, devDir, p.Agent, dev.RestoreBroker); err != nil {
+	if r.reader, err = OpenReader(ctx, devDir, p.Agent+"/"+dev.RestoreBroker, dev.RestoreBroker); err != nil {
 		return err
 	}
 	defer r.reader.Close()

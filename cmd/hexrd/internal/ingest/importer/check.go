@@ -116,15 +116,18 @@ func (p *Plan) isServerOfKey(e *Entry) bool {
 // keepServers skips the server variables beside a skipped key. Otherwise a program would send the stored key to the template's server.
 func (p *Plan) keepServers() {
 	for _, key := range p.Entries {
-		if key.Skipped != sampleSkipped && key.Skipped != emptySkipped {
-			continue
+		if key.Skipped == sampleSkipped || key.Skipped == emptySkipped {
+			p.keepServersOf(key)
 		}
-		name := key.Path[len(p.folder(key)):]
-		service, _ := presets.Of(name)
-		for _, variable := range service.In(name).ServerVariables() {
-			if e := p.find(p.folder(key) + variable); e != nil && !e.Unchanged {
-				e.Skipped = "the stored " + name + " stays, and may be for another server. To change the server, use `hexrd put`"
-			}
+	}
+}
+
+func (p *Plan) keepServersOf(key *Entry) {
+	name := key.Path[len(p.folder(key)):]
+	service, _ := presets.Of(name)
+	for _, variable := range service.In(name).ServerVariables() {
+		if e := p.find(p.folder(key) + variable); e != nil && !e.Unchanged {
+			e.Skipped = "the stored " + name + " stays, and may be for another server. To change the server, use `hexrd put`"
 		}
 	}
 }

@@ -27,7 +27,7 @@ type keyReader struct {
 
 func (r *keyReader) read(ctx context.Context, key *hexrv1.SecretInfo) (value string, err error) {
 	if r.open == nil {
-		if r.open, err = envfiles.OpenReader(ctx, r.devDir, r.agent, dev.ImportBroker); err != nil {
+		if r.open, err = envfiles.OpenReader(ctx, r.devDir, r.agent+"/"+dev.ImportBroker, dev.ImportBroker); err != nil {
 			return "", err
 		}
 	}

@@ -177,7 +177,11 @@ func (p *Plan) put(ctx context.Context, c *client.Client, pace *rate.Limiter, e 
 	if err := pace.Wait(ctx); err != nil {
 		return err
 	}
-	e.Stored, err = calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
+	if e.origin != nil {
+		e.Stored, err = p.putCopy(ctx, c, e)
+	} else {
+		e.Stored, err = calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
+	}
 	if calls.Reason(err) == "VERSION_CONFLICT" {
 		e.Skipped, err = "it exists", nil
 	}

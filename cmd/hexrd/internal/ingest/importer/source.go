@@ -52,6 +52,12 @@ type Entry struct {
 	hasPlaceholder  bool   // Value has the placeholder of a hidden key, on purpose
 	getsPlaceholder bool   // the import has put it there, instead of that key
 	leaked          uint64 // the stored version, if that holds a hidden key
+
+	// Only a Copy sets these.
+	origin      *hexrv1.SecretInfo // in the dev cluster; nil for a line of a file
+	before      *hexrv1.SecretInfo // what its scope at the destination has, or nil
+	limitBefore *hexrv1.Limit      // what a hidden key would keep or inherit there
+	terms       string             // its limit and expiry, for the table
 }
 
 // flatten turns an entry's fields into one value, or with split into an entry each.
