@@ -133,13 +133,14 @@ func (s *ScopeCopy) rehearse(ctx context.Context, c *client.Client) error {
 	pending, trial := s.Pending(), &Plan{cfg: s.cfg}
 	for _, e := range pending {
 		filler := &Entry{Path: e.Path, Labels: e.Labels, binding: e.binding, Value: bytes.Repeat([]byte("0"), len(e.Value))}
+		if e.binding.GetExchange().GetKind() == hexrv1.Exchange_GITHUB_APP { // it takes only a private key
+			filler.binding = onlyTargets(e.binding)
+		}
 		trial.Entries = append(trial.Entries, filler)
 	}
 	err := trial.rehearse(ctx, c, s.found)
 	for i, filler := range trial.Entries {
-		if calls.Reason(filler.Err) != "NEEDS_PRIVATE_KEY" { // a GitHub App's binding is checked before its value
-			pending[i].Err = filler.Err
-		}
+		pending[i].Err = filler.Err
 	}
 	return err
 }
@@ -168,7 +169,7 @@ func (s *ScopeCopy) Listing() string {
 		return ""
 	}
 	list := func(names []string) string { return strings.Join(names, ", ") }
-	text := "\n" + s.cfg.Scope + " gets:\n" + table(shown, &rewrite{}, list, "")
+	text := "\n" + s.cfg.Scope + " gets:\n" + table(shown, &rewrite{stored: &Plan{}}, list, "")
 	if len(replaced) > 0 {
 		text += "  This replaces " + list(replaced) + ".\n\n"
 	}

@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/internal/fault"
 )
 
 // A put carries a key's binding and expiry, but not its limit. A limit can only be set on a path that has a binding, and it outlives
@@ -91,18 +92,24 @@ func (p *Plan) copyOptions(e *Entry, version uint64) client.PutOptions {
 // bindPath leaves an entry's path with its targets and without a current value. It returns the version that it has used up.
 func (p *Plan) bindPath(ctx context.Context, c *client.Client, e *Entry) (uint64, error) {
 	o := client.PutOptions{
-		Scope: p.cfg.Scope, Expected: p.options(e).Expected, Binding: &hexrv1.Binding{Service: e.binding.GetService(), Targets: e.binding.GetTargets()},
+		Scope: p.cfg.Scope, Expected: p.options(e).Expected, Binding: onlyTargets(e.binding),
 		ExpiresIn: time.Second, // or else a repeated import would take it for the key, if this one dies now
 	}
 	put, err := calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, []byte(rand.Text()), o) })
 	if err != nil {
 		return 0, err
 	}
+	fault.Point("copy-stand-in")
 	_, err = calls.Patiently(ctx, func() (any, error) { return c.Destroy(ctx, e.Path, p.cfg.Scope, put.GetVersion()) })
 	if errors.Is(err, client.ErrNotFound) { // it has expired
 		err = nil
 	}
 	return put.GetVersion(), err
+}
+
+// onlyTargets returns a binding without its exchange, so that any text fits it.
+func onlyTargets(b *hexrv1.Binding) *hexrv1.Binding {
+	return &hexrv1.Binding{Service: b.GetService(), Targets: b.GetTargets()}
 }
 
 func (p *Plan) setLimit(ctx context.Context, c *client.Client, e *Entry, limit *hexrv1.Limit) error {
