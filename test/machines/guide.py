@@ -34,6 +34,6 @@ def follow(sh: Shell, heading: str, who: str = "") -> str:
     script = "\n".join(commands(heading))
     output = sh(f"{who}bash -ec {shlex.quote(script)} 2>&1")
     for shown in re.findall(r"(?m)^(?!\$ ).+", fenced(heading, "console")):
-        pattern = " *".join(".*" if word == "..." else re.escape(word) for word in shown.split())
+        pattern = " *".join(".*".join(map(re.escape, word.split("..."))) for word in shown.split())
         assert re.search(pattern, output), f"{heading} shows {shown!r}, but got:\n{output}"
     return output

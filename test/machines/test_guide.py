@@ -9,6 +9,7 @@ from shell import Shell
 
 RUN = commands("Check what the agent gets")[0].split(" -- ")[0]
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
+ON_A_TERMINAL = "echo yes | python3 -c 'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))' "
 DENIED, UNAVAILABLE = 4, 6
 CA_KEY = "--ca-key $HOME/offline/ca.key"
 INSTALLED = (
@@ -26,7 +27,7 @@ def assert_the_agent_worked(output):
 
 
 def assert_the_keys_are_hidden_and_work(output: str) -> None:
-    assert re.findall(r"(?m)^(\w+) \w*hexr~\1 200$", output) == list(KEYS)
+    assert re.findall(r"(?m)^(\w+) \S*hexr~\1 200$", output) == list(KEYS)
 
 
 def assert_all_are_installed(sh):
@@ -106,10 +107,12 @@ def test_a_service_keeps_its_credentials_private(sh):
 
 
 def test_a_colleague_stores_keys_for_two_roles(sh):
-    sh(f"mkdir ann && cp ca.pem ann && printf '%s\\n' {assignments(KEYS)} PORT=80 > ann/.env")
+    sh(f"mkdir -p ann/crew && cp ca.pem ann && printf '%s\\n' {assignments(KEYS)} PORT=80 > ann/crew/.env")
+    sh(ANN + "cd crew && hexrd run --import .env -- true")
     (sh.directory / ".env.example").write_text(fenced("Prepare the project", "dotenv"))
     sh('scp .env.example "$HERE/crew.py" "$HERE/calls.py" crew@apps:')
-    follow(sh, "Store the keys", ANN)
+    follow(sh, "Store the keys", ANN + ON_A_TERMINAL)
+    sh(ANN + "hexrd dev stop")
     follow(sh, "Give the agent its identity")
     assert_the_agent_worked(sh(f"{RUN} -- python crew.py"))
     assert "acme.com" in sh(ANN + "hexrd --context prod audit query --operation put")
@@ -126,9 +129,12 @@ def test_the_agent_gets_placeholders_and_each_service_its_key(sh: Shell) -> None
 
 
 def test_an_internal_api_needs_private(sh: Shell) -> None:
-    (sh.directory / ".env").write_text(fenced("Hide an internal API's key", "dotenv").replace("...", BILLING_KEY))
+    file = fenced("Hide an internal API's key", "dotenv").replace("...", BILLING_KEY)
+    (sh.directory / "ann/.env.production").write_text(file)
+    follow(sh, "Give production its own keys", ANN)
     follow(sh, "Store the keys without a sign-in")
-    sh("rm -r deploy .env")
+    assert "BILLING_API_KEY" in sh("hexrd --context deploy list --agent acme/crew")
+    sh("hexrd context remove deploy && rm -r deploy ann/.env.production")
     call = f"{RUN} -- curl -s -w %{{http_code}} --oauth2-bearer hexr~BILLING_API_KEY https://billing.acme.com/"
     sh("ssh root@apps rm /etc/hexrd-broker/env && ssh root@apps systemctl restart hexrd@broker")  # it allowed the stand-ins
     sh.wait_for("ssh crew@apps hexrd broker --check")
