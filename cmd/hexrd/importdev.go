@@ -39,7 +39,7 @@ func importFromDev(cmd *cobra.Command, agent string, flags importFlags) error {
 			listing += s.Listing()
 		}
 		if listing == "" {
-			cmd.PrintErrln("hexrd: there is nothing new to import. To replace secrets that exist, add --replace")
+			cmd.PrintErrln("hexrd: there is nothing new to import. Only --replace replaces secrets that exist")
 			return nil
 		}
 		if cmd.PrintErr(listing, describeCopy(cmd, all)); flags.dryRun {
