@@ -9,7 +9,7 @@ from shell import Shell
 
 RUN = commands("Check what the agent gets")[0].split(" -- ")[0]
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
-ON_A_TERMINAL = "echo yes | python3 -c 'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))' "
+ON_A_TERMINAL = '"$PYTHON" "$HERE/sayyes.py" '
 DENIED, UNAVAILABLE = 4, 6
 CA_KEY = "--ca-key $HOME/offline/ca.key"
 INSTALLED = (
