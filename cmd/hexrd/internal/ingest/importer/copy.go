@@ -152,7 +152,7 @@ func (s *ScopeCopy) Listing() string {
 	for _, e := range s.Pending() {
 		row := *e
 		row.binding, row.unfilled = cmp.Or(e.binding, s.found.inherited(e.Path)), false // a hidden key stays hidden
-		if limit := s.limitAfter(e); limit != nil {
+		if limit := e.limitAfter(); limit != nil {
 			row.terms += "; " + limit.Text()
 		}
 		if end := e.origin.GetExpiresAt(); end != nil {
@@ -161,7 +161,7 @@ func (s *ScopeCopy) Listing() string {
 		if shown = append(shown, &row); s.overridden(e) == nil && e.before.GetDeletedAt() == nil {
 			continue
 		}
-		if replaced = append(replaced, e.Path); e.limitBefore != nil && !proto.Equal(e.limitBefore, s.limitAfter(e)) {
+		if replaced = append(replaced, e.Path); e.limitBefore != nil && !proto.Equal(e.limitBefore, e.limitAfter()) {
 			replaced[len(replaced)-1] += " (and its limit: " + e.limitBefore.Text() + ")"
 		}
 	}

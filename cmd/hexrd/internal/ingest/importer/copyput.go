@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
@@ -27,16 +25,10 @@ const (
 	maxLabels = 16
 )
 
-// limitAfter returns the limit of an entry's path after the import. Only --replace lifts a limit that the destination has.
-func (p *Plan) limitAfter(e *Entry) *hexrv1.Limit {
-	if e.binding != nil && p.cfg.Replace {
-		return e.origin.GetLimit()
-	}
-	return withBoth(e.origin.GetLimit(), e.limitBefore)
-}
-
-// withBoth returns a limit with what it lacks of another, or nil if neither restricts anything.
-func withBoth(limit, other *hexrv1.Limit) *hexrv1.Limit {
+// limitAfter returns the limit of an entry's path after the import: the laptop's, and what that lacks of the destination's. So an
+// import never lifts a limit.
+func (e *Entry) limitAfter() *hexrv1.Limit {
+	limit, other := e.origin.GetLimit(), e.limitBefore
 	if limit == nil || other == nil {
 		return cmp.Or(limit, other)
 	}
@@ -48,24 +40,20 @@ func withBoth(limit, other *hexrv1.Limit) *hexrv1.Limit {
 
 // putCopy stores a secret of the dev cluster. Wherever it stops, no key is left without its limit.
 func (p *Plan) putCopy(ctx context.Context, c *client.Client, e *Entry) (*hexrv1.PutResponse, error) {
-	version, limit := e.before.GetVersion(), withBoth(e.origin.GetLimit(), e.limitBefore)
+	version := e.before.GetVersion()
 	if e.origin.GetLimit() != nil {
 		var err error
 		if e.before.GetBinding() == nil || e.origin.GetLimit().GetReadOnly() && !sameTargets(e.binding, e.before.GetBinding()) {
 			version, err = p.bindPath(ctx, c, e)
 		}
 		if err == nil {
-			err = p.setLimit(ctx, c, e, limit)
+			err = p.setLimit(ctx, c, e)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	stored, err := calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.copyOptions(e, version+1)) })
-	if after := p.limitAfter(e); err == nil && !proto.Equal(limit, after) {
-		err = p.setLimit(ctx, c, e, after)
-	}
-	return stored, err
+	return calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.copyOptions(e, version+1)) })
 }
 
 // copyOptions are those for the put that makes this version.
@@ -112,10 +100,11 @@ func onlyTargets(b *hexrv1.Binding) *hexrv1.Binding {
 	return &hexrv1.Binding{Service: b.GetService(), Targets: b.GetTargets()}
 }
 
-func (p *Plan) setLimit(ctx context.Context, c *client.Client, e *Entry, limit *hexrv1.Limit) error {
+func (p *Plan) setLimit(ctx context.Context, c *client.Client, e *Entry) error {
+	limit := e.limitAfter()
 	o := client.LimitOptions{Scope: p.cfg.Scope, Requests: new(limit.GetRequests()), Per: limit.GetPer()}
-	if limit.GetReadOnly() != e.limitBefore.GetReadOnly() || limit.GetReadOnly() && e.origin.GetLimit().GetReadOnly() {
-		o.ReadOnly = new(limit.GetReadOnly()) // only some bindings accept true
+	if e.origin.GetLimit().GetReadOnly() { // only some bindings accept that
+		o.ReadOnly = new(true)
 	}
 	if _, err := calls.Patiently(ctx, func() (any, error) { return c.SetLimit(ctx, e.Path, o) }); err != nil {
 		return fmt.Errorf("set its limit: %w", err)

@@ -222,7 +222,7 @@ func (r laptopReader) judge(entries []Entry, stored calls.Stored) {
 	for _, e := range entries {
 		values[e.Path] = cmp.Or(string(e.Value), values[e.Path])
 	}
-	finder, advisor := receipts.NewFinder(r.DevDir, stored.All), planner{Dev: Dev{Dir: r.DevDir}, kept: stored}
+	finder, advisor := receipts.NewFinder(r.DevDir, maps.Values(stored.All)), planner{Dev: Dev{Dir: r.DevDir}, kept: stored}
 	for i := range entries {
 		e := &entries[i]
 		if e.Skipped != "" || e.binding != nil {
