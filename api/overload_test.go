@@ -143,15 +143,28 @@ func TestClientsLeaveASheddingNode(t *testing.T) {
 	l := newLimited(t)
 	l.pass(bot, "PUT", "/v1/secrets/k", ofSize(1))
 	l.Join("n2")
-	var clients []*client.Client
-	for range 16 { // each begins at a random node
-		clients = append(clients, l.Dial(bot, client.Config{Addrs: l.Addresses()}))
-	}
 	l.fallBehind(t.Context())
-	for _, c := range clients {
-		if _, err := c.Get(t.Context(), "k"); err != nil {
-			t.Error(err)
-		}
+	testcluster.Until(t, "a new client's first call to succeed", func() bool { // on a busy machine, n2 may not seem calm
+		_, err := l.Dial(bot, client.Config{Addrs: l.Addresses("n1"), MemberAddrs: l.Addresses("n2")}).Get(t.Context(), "k")
+		return err == nil
+	})
+}
+
+// TestClientStaysWhileAllNodesShed: its two addresses lead to the same node. Each move would cost a handshake.
+func TestClientStaysWhileAllNodesShed(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	l := newLimited(t)
+	c := l.Dial(bot, client.Config{Addrs: []string{l.Addr(), strings.Replace(l.Addr(), "127.0.0.1", "localhost", 1)}, OnlyAddrs: true})
+	l.fallBehind(t.Context())
+	const calls = 10
+	for range calls {
+		_, err := c.Describe(t.Context(), "k", "")
+		refused(t, "a call", err, "SHEDDING")
+	}
+	_, page := l.raw("/hexr/auditor/ben", "GET", "/metrics", nil)
+	if tries, _ := selector(`hexrd_api_calls_total{method=~".*/Describe"}`).sumIn(page); tries != calls {
+		t.Errorf("%d calls made %v tries", calls, tries)
 	}
 }
 

@@ -72,7 +72,7 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 			req.From, req.Epoch = proto.Uint64(resp.GetNext()), proto.String(resp.GetEpoch())
 			return nil
 		})
-		if c.reconnectIfRenewed(r.node, before, err) || !begun && r.sidestep(err) {
+		if c.reconnectIfRenewed(r.node, before, err) || !begun && r.sidestep(ctx, err) {
 			continue
 		}
 		err = c.logInAgain(ctx, c.cfg.Timeout, err)

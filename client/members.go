@@ -154,6 +154,13 @@ func (m *members) countProven() (count int) {
 	return count
 }
 
+// others returns the nodes except n, in the order in which to try them.
+func (m *members) others(n *node) []*node {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.order), func(other *node) bool { return other == n })
+}
+
 // count is how many addresses the client knows.
 func (m *members) count() int {
 	m.mu.Lock()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
-	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
@@ -45,16 +44,18 @@ var errUseGRPC = errors.New("this call goes over gRPC")
 // node is the client's connections to one node: a session for small, frequent calls, and gRPC
 // for all others. Both connect at the first call, and connect again after they broke.
 type node struct {
-	addr          string
-	dial          dialer // of sessions
-	dialGRPC      dialer
-	ctx           context.Context // ends the session
-	cancel        context.CancelFunc
-	running       sync.WaitGroup
-	proven        atomic.Bool    // the address was given, or has led to a node
-	listens       atomic.Bool    // the last dial met a node, or what may be a load balancer
-	hungUp        atomic.Bool    // the node has closed an idle session
-	leaveShedding rate.Sometimes // see route.sidestep
+	addr     string
+	dial     dialer // of sessions
+	dialGRPC dialer
+	ctx      context.Context // ends the session
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	proven   atomic.Bool // the address was given, or has led to a node
+	listens  atomic.Bool // the last dial met a node, or what may be a load balancer
+	hungUp   atomic.Bool // the node has closed an idle session
+
+	searching  chan struct{} // full while a call looks for a calmer node; it guards searchedAt
+	searchedAt time.Time
 
 	pacer      *pacer
 	budget     *budget
@@ -70,8 +71,7 @@ type node struct {
 }
 
 func newNode(ctx context.Context, addr string, dialGRPC, dialSession dialer) (_ *node, err error) {
-	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC, pacer: &pacer{}, budget: &budget{}}
-	n.leaveShedding.Interval = sheddingLasts
+	n := &node{addr: addr, dial: dialSession, dialGRPC: dialGRPC, pacer: &pacer{}, budget: &budget{}, searching: make(chan struct{}, 1)}
 	if n.channel, err = n.newChannel(); err != nil {
 		return nil, err
 	}

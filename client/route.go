@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -15,8 +14,6 @@ const (
 	quorumWait = 3600 * time.Millisecond
 	// electionWait applies instead while a majority may be running. It covers several rounds of votes.
 	electionWait = 12 * time.Second
-	// sheddingLasts is how rarely the client leaves one node because that sheds. Each move costs another node a handshake.
-	sheddingLasts = 30 * time.Second
 )
 
 // route is the way of one call or stream from node to node, and what its failed tries say about the cluster.
@@ -29,7 +26,7 @@ type route struct {
 
 	down     map[*node]bool // nothing listened at this address at its last try, and no node has answered there
 	answered map[*node]bool
-	shedding []*node
+	shedding []*node // that have shed this call
 
 	noLeader, unreached, unknownKey error // the last error of each kind
 }
@@ -96,19 +93,6 @@ func (r *route) advance(last error) {
 		members.leave(r.node)
 		r.node = members.node()
 	}
-}
-
-// sidestep moves the call to another node if its node sheds, and reports whether it did. A call tries each node only once.
-// If all nodes shed, the client soon stays at one, and its calls fail after one try.
-func (r *route) sidestep(last error) bool {
-	if reasonOf(last) != reasonShedding {
-		return false
-	}
-	members := r.client.members
-	r.shedding = append(r.shedding, r.node)
-	r.node.leaveShedding.Do(func() { members.leave(r.node) })
-	r.node = members.node()
-	return !slices.Contains(r.shedding, r.node)
 }
 
 // giveUp ends a route whose time is over. Without it, calls that have no time for two tries would never leave a node.

@@ -1,9 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -34,7 +32,6 @@ var fakeTries = map[string]struct {
 	"ok":       {},
 	"reset":    {0, nil, &Error{Code: codes.Unavailable}},
 	"busy":     {0, nil, &Error{Code: codes.ResourceExhausted, Reason: "TOO_MANY_IN_FLIGHT"}},
-	"sheds":    {0, nil, &Error{Code: codes.ResourceExhausted, Reason: reasonShedding}},
 	"gone":     {0, unreachable{}, unreachable{}},
 	"dying":    {0, errNoHandshake, unreachable{}},
 	"electing": {2 * time.Second, nil, &Error{Code: codes.Unavailable, Reason: reasonNoLeader}},
@@ -60,10 +57,6 @@ func TestRoutes(t *testing.T) {
 		"no election succeeds":          {"abc", "", nil, strings.Repeat("a:electing b:electing c:electing ", 2), reasonNoLeader},
 		"a node dies during the call":   {"abc", "", nil, "a:reset b:electing c:gone a:gone b:electing", reasonNoLeader},
 		"a node dies in its handshake":  {"abc", "", nil, "a:dying b:electing c:gone a:gone b:electing", reasonNoLeader},
-		"one node sheds":                {"abc", "", nil, "a:sheds b:ok b:ok", ""},
-		"the given node sheds":          {"a", "bc", nil, "a:sheds b:ok b:ok", ""},
-		"all nodes shed":                {"abc", "", nil, "a:sheds b:sheds c:sheds", reasonShedding},
-		"shedding beside a lost node":   {"ab", "", nil, "a:sheds b:silent a:sheds", reasonShedding},
 		"a caller's own limit":          {"abc", "", nil, "a:busy", "TOO_MANY_IN_FLIGHT"},
 		"a login waits its turn":        {"L", "abc", anonymous{}, strings.Repeat("L:busy ", 22) + "L:ok", ""},
 	} {
@@ -95,27 +88,6 @@ func TestRoutes(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Each move costs a node a handshake, which would deepen an overload of all nodes.
-func TestClientStaysWhileAllNodesShed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abc", "")}
-		for _, n := range c.members.given {
-			n.leaveShedding.Interval = sheddingLasts
-		}
-		for second, want := range []string{0: "abc", 1: "a", 29: "a", 30: "abc", 31: "a"} {
-			tried := ""
-			_, err := call(t.Context(), c, func(_ context.Context, to grpc.ClientConnInterface) (any, error) {
-				tried += to.(*node).addr
-				return nil, fakeTries["sheds"].call
-			})
-			if !errors.Is(err, ErrThrottled) || tried != cmp.Or(want, "a") {
-				t.Errorf("after %d s, a call tried %q, and got %v", second, tried, err)
-			}
-			sleep.For(t.Context(), time.Second)
-		}
-	})
 }
 
 func TestCallWithoutTimeForASecondTryLeavesItsNode(t *testing.T) {

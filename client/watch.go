@@ -50,7 +50,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case reasonOf(err) == "TOO_MANY_STREAMS" && pauses < c.members.count(): // another node may have room
-		case c.reconnectIfRenewed(r.node, before, err), !w.begun && r.sidestep(err):
+		case c.reconnectIfRenewed(r.node, before, err), !w.begun && r.sidestep(ctx, err):
 			continue
 		case !w.mayGoOn(err):
 			return err
