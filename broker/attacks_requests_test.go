@@ -53,7 +53,7 @@ func attackOtherHost(t *testing.T, s *stage) {
 	}
 	r := request(t, "GET", s.base+"/api.openai.com/v1/models", "")
 	r.Header.Set("X-Key", wire.Placeholder("api-keys/other"))
-	s.refused(t, "two secrets", send(t, r), "TWO_SECRETS")
+	s.refused(t, "two secrets", send(t, r), "UNBOUND")
 	r = request(t, "GET", s.base+"/api.openai.com/v1/models", "")
 	r.Header.Del("Authorization")
 	s.refused(t, "no secret", send(t, r), "NO_PLACEHOLDER")

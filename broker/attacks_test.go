@@ -29,6 +29,12 @@ var attacks = map[string]func(*testing.T, *stage){
 	"block":        attackBlock,
 	"crowd":        attackCrowd,
 
+	"second-key":    attackSecondKey,
+	"second-place":  attackSecondPlace,
+	"second-echo":   attackSecondEcho,
+	"second-url":    attackSecondURL,
+	"second-stream": attackSecondStream,
+
 	"mint":           attackMint,
 	"token-endpoint": attackTokenEndpoint,
 	"refresh-race":   attackRefreshRace,

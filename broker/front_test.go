@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,7 +36,7 @@ func (useFunc) RenewCommit(context.Context, string, string, uint64, client.Value
 	return 0, errors.ErrUnsupported
 }
 
-// FuzzFrontAndBrokerAgree checks that a broker asks only for the secret that the front allowed, and for the same role.
+// FuzzFrontAndBrokerAgree checks that a broker asks only for secrets that the front allowed, and for the same role and scope.
 func FuzzFrontAndBrokerAgree(f *testing.F) {
 	for _, uri := range []string{
 		"/a.example/x", "/a.example/x?k=hexr%7Eb", "/hexr~a/a.example/x?k=hexr~b~~tag", "/hexr~a~~tag/a.example/",
@@ -51,10 +50,13 @@ func FuzzFrontAndBrokerAgree(f *testing.F) {
 			f.Add(uri, headers)
 		}
 	}
-	type use struct{ token, path string }
-	var allowed, asked atomic.Value
+	type use struct{ token, path, scope string }
+	var allowed, asked sync.Map // with a use as the key
 	b := New(Config{Vault: useFunc(func(req *hexrv1.UseRequest) (client.Used, error) {
-		asked.Store(use{req.GetAgentToken(), req.GetPath()})
+		asked.Store(use{req.GetAgentToken(), req.GetPath(), req.GetScope()}, true)
+		if req.GetPath() == "a" { // so that the broker also asks about a second secret. It cannot exchange this one, and so sends nothing
+			return client.Used{Target: bearer("a.example", ""), Role: &hexrv1.CloudRole{}}, nil
+		}
 		return client.Used{}, &client.Error{Code: codes.NotFound, Reason: "NOT_FOUND"}
 	})})
 	between, ca := bufconn.Listen(64<<10), testcluster.NewAuthority(f).CA
@@ -66,27 +68,33 @@ func FuzzFrontAndBrokerAgree(f *testing.F) {
 		return front.Config{
 			Dial: between.DialContext, Broker: "broker", Key: "KEY",
 			Token: func(context.Context, string) (string, error) { return token, err },
-			Allow: func(path string) error { allowed.Store(use{token, path}); return nil },
+			Allow: func(path string) error { allowed.Store(use{token, path, "of " + path}, true); return nil },
+			Scope: func(path string) string { return "of " + path },
 		}
 	}
 	cfg := role(agentPath)
 	cfg.Roles = map[string]front.Config{"tag": role("/agent/acme/bot/writer")}
 	front := front.New(cfg)
-	try := func(uri, headers string) (atFront, atBroker use) {
-		allowed.Store(use{})
-		asked.Store(use{})
+	try := func(uri, headers string) (atBroker []use) {
+		allowed.Clear()
+		asked.Clear()
 		text := "GET /KEY" + uri + " HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n\r\n"
 		if r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(text))); err == nil && r.ContentLength == 0 {
 			front.ServeHTTP(httptest.NewRecorder(), r)
 		}
-		return allowed.Load().(use), asked.Load().(use)
+		for u := range asked.Range {
+			atBroker = append(atBroker, u.(use))
+		}
+		return atBroker
 	}
-	if _, got := try("/a.example/", "X-Key: hexr~a"); got.path != "a" {
-		f.Fatalf("an ordinary request makes the broker ask for %q", got.path)
+	if got := try("/a.example/", "X-Key: hexr~a hexr~b"); len(got) != 2 {
+		f.Fatalf("a request with two secrets makes the broker ask for %d", len(got))
 	}
 	f.Fuzz(func(t *testing.T, uri, headers string) {
-		if atFront, atBroker := try(uri, headers); atBroker != (use{}) && atBroker != atFront {
-			t.Errorf("the front allowed %q, and the broker asked for %q; same role: %t", atFront.path, atBroker.path, atFront.token == atBroker.token)
+		for _, u := range try(uri, headers) {
+			if _, ok := allowed.Load(u); !ok {
+				t.Errorf("the broker asked for %q in the scope %q, which the front did not allow for this role", u.path, u.scope)
+			}
 		}
 	})
 }

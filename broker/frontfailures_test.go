@@ -37,7 +37,7 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 		{"/private", placeholder, "UNBOUND", "hexrd put --broker"},
 		{"/v1/private", placeholder, "UPSTREAM", "--upstream-ca"},
 		{"/v1/private", "private", "OTHER_HOST", "HEXRD_UPSTREAM_CA"},
-		{"/v1/private", placeholder + " hexr~private", "TWO_SECRETS", "make one of them readable with `hexrd put PATH --broker none`"},
+		{"/v1/private", placeholder + " hexr~private hexr~private2", "TOO_MANY_SECRETS", "make the key readable with `hexrd put PATH --broker none`"},
 	} {
 		for i := range 2 {
 			r := request(t, "GET", fmt.Sprint("https://api.openai.com", c.path, i, "?private"), "")

@@ -203,7 +203,7 @@ func TestGRPCRefusals(t *testing.T) {
 	}{
 		{"/v2/100%C3%A9", placeholder, codes.PermissionDenied, "POST https://api.openai.com/v2/100%C3%A9 was refused"},
 		{grpcMethod, wire.Placeholder("missing"), codes.NotFound, "(NOT_FOUND)"},
-		{grpcMethod, placeholder + " " + wire.Placeholder("api-keys/other"), codes.InvalidArgument, wire.ErrTwoSecrets.Message},
+		{grpcMethod, placeholder + " hexr~b hexr~c", codes.InvalidArgument, wire.ErrTooManySecrets.Message},
 		{grpcMethod, placeholder, codes.PermissionDenied, "(PRIVATE_ADDRESS)"},
 		{grpcMethod, "a-readable-key", codes.PermissionDenied, "the host resolves to a private address"},
 	} {

@@ -107,3 +107,8 @@ func maskByBytes(t *testing.T, value, answer string) string {
 	}
 	return string(got)
 }
+
+func newMask(value []byte) (m mask) {
+	m.addValue(value)
+	return m
+}

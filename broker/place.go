@@ -14,19 +14,17 @@ import (
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// secretOf returns the path of the one secret that a request names.
-func secretOf(r *http.Request) (string, error) {
-	switch paths := wire.SecretsInFields(r); len(paths) {
-	case 0:
-		if r.Header.Get("Authorization") == "" {
-			return "", wire.ErrNoCredentials
-		}
-		return "", wire.ErrNoPlaceholder
-	case 1:
-		path, _, _ := strings.Cut(paths[0], "//") // the rest told the front which role sent the request
-		return path, nil
+// secretsOf returns the paths of the one or two secrets that a request names, in a fixed order.
+func secretsOf(r *http.Request) ([]string, error) {
+	named := wire.SecretsInFields(r)
+	switch {
+	case len(named) == 0 && r.Header.Get("Authorization") == "":
+		return nil, wire.ErrNoCredentials
+	case len(named) == 0:
+		return nil, wire.ErrNoPlaceholder
 	}
-	return "", wire.ErrTwoSecrets
+	paths, _, _, err := wire.SplitRole(named) // the tag told the front which role sent the request
+	return paths, err
 }
 
 // fieldName normalizes a query field's name as servers may. Rack reads [token] as token. PHP reads .method as _method, and ends a
@@ -43,31 +41,99 @@ var errOtherAuthorization = &client.Error{Code: codes.PermissionDenied, Reason: 
 		"If the program sends its users' tokens, let it read the key: put it again with `hexrd put PATH --broker none` " +
 		"(that needs the key: see docs/leaving.md)"}
 
-// checkAuthorization keeps a request that was meant to have one user's rights from getting all of the key's.
-func checkAuthorization(r *http.Request, target *hexrv1.Target) error {
-	foreign := func(value string) bool { return len(wire.SecretsInHeader(value)) == 0 }
-	if target.GetAlsoBearer() && slices.ContainsFunc(r.Header.Values("Authorization"), foreign) {
-		return errOtherAuthorization
+const conflictRemedy = "Store one of them again with another --header, or remove any `# hexrd:` comment above it and " + wire.MakeReadable +
+	". A readable key cannot go in Authorization or X-Api-Key, which the broker removes"
+
+var (
+	errNotTwoHeaders = &client.Error{Code: codes.InvalidArgument, Reason: "PLACE_CONFLICT",
+		Message: "the request has two hidden keys, so both must go in headers whose names have only letters, digits and dashes. " + conflictRemedy}
+	errSameHeader = &client.Error{Code: codes.InvalidArgument, Reason: "PLACE_CONFLICT",
+		Message: "the bindings of the request's two hidden keys put both in the same header (--basic and --also-bearer use Authorization). " + conflictRemedy}
+)
+
+// checkPlaces refuses a request in which a key would replace another credential. A request that was meant to have one user's rights
+// must not get all of the key's.
+func checkPlaces(r *http.Request, all uses) error {
+	if len(all) > 1 {
+		if err := checkApart(r, all); err != nil {
+			return err
+		}
+	}
+	for _, u := range all {
+		foreign := func(value string) bool { return !wire.Names(wire.DecodeBasic(value), u.path) }
+		if u.Target.GetAlsoBearer() && slices.ContainsFunc(r.Header.Values("Authorization"), foreign) {
+			return errOtherAuthorization
+		}
 	}
 	return nil
 }
 
-// placeFor returns the target's place, unless the client rightly sent this kind of key as a bearer token instead of in that header.
-func placeFor(r *http.Request, target *hexrv1.Target, value string) hexrv1.Place {
-	onlyHeader := target.GetPlace() == hexrv1.Place_HEADER && !target.GetAlsoBearer()
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	sentAsBearer := strings.EqualFold(scheme, "Bearer") && strings.Contains(token, hexrv1.PlaceholderMark)
-	if onlyHeader && sentAsBearer && presets.TakesAsBearer(target.GetHost(), value) {
-		return hexrv1.Place_BEARER
+// checkApart keeps one key from changing the request that the other's binding allowed. A key in the URL could do that, as in
+// ?_method=DELETE. So could one in a header that servers read under another name, such as X_Http_Method_Override.
+func checkApart(r *http.Request, all uses) error {
+	var taken []string
+	for _, u := range all {
+		headers := u.headers(r)
+		if len(headers) == 0 || !plainHeader.MatchString(headers[0]) {
+			return errNotTwoHeaders
+		}
+		if slices.ContainsFunc(headers, func(name string) bool { return slices.Contains(taken, name) }) {
+			return errSameHeader
+		}
+		taken = append(taken, headers...)
 	}
-	return target.GetPlace()
+	return nil
 }
 
-// place puts the value into the header or query field that the target names. First it removes every header and query field that
-// holds a placeholder or another credential, or that overrides the method. It never substitutes the value for a placeholder in
-// place.
-func place(out *http.Request, target *hexrv1.Target, value string) {
-	where := placeFor(out, target, value)
+// headers returns the canonical names of those that get the use's value.
+func (u *use) headers(r *http.Request) []string {
+	switch where := u.placeIn(r); {
+	case where == hexrv1.Place_BEARER, where == hexrv1.Place_BASIC:
+		return []string{"Authorization"}
+	case where != hexrv1.Place_HEADER:
+		return nil
+	case u.Target.GetAlsoBearer():
+		return []string{http.CanonicalHeaderKey(u.Target.GetName()), "Authorization"}
+	}
+	return []string{http.CanonicalHeaderKey(u.Target.GetName())}
+}
+
+// placeIn returns the target's place, unless the client rightly sent this kind of key as a bearer token instead of in that header.
+func (u *use) placeIn(r *http.Request) hexrv1.Place {
+	onlyHeader := u.Target.GetPlace() == hexrv1.Place_HEADER && !u.Target.GetAlsoBearer()
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if onlyHeader && strings.EqualFold(scheme, "Bearer") && wire.Names(token, u.path) && presets.TakesAsBearer(u.Target.GetHost(), u.Value.Text()) {
+		return hexrv1.Place_BEARER
+	}
+	return u.Target.GetPlace()
+}
+
+// place puts each value into the header or query field that its target names. It never substitutes a value for a placeholder in
+// place. in is the request as checkPlaces saw it.
+func place(in, out *http.Request, all uses) {
+	for _, u := range all { // all of this comes first, since it would remove the other key
+		removeCredentials(out, u.Target)
+	}
+	for _, u := range all {
+		switch target, value := u.Target, u.Value.Text(); u.placeIn(in) {
+		case hexrv1.Place_BEARER:
+			out.Header.Set("Authorization", "Bearer "+value)
+		case hexrv1.Place_HEADER:
+			out.Header.Set(target.GetName(), target.GetBefore()+value)
+			if target.GetAlsoBearer() {
+				out.Header.Set("Authorization", "Bearer "+value)
+			}
+		case hexrv1.Place_BASIC:
+			out.SetBasicAuth(target.GetName(), value)
+		case hexrv1.Place_QUERY:
+			out.URL.RawQuery = strings.TrimPrefix(out.URL.RawQuery+"&"+url.QueryEscape(target.GetName())+"="+url.QueryEscape(value), "&")
+		} // the destination has the value for PATH. For an unknown place, the service gets no credential
+	}
+}
+
+// removeCredentials removes every header and query field that holds a placeholder or another credential, that a service could take
+// for the target's place, or that overrides the method.
+func removeCredentials(out *http.Request, target *hexrv1.Target) {
 	for name, values := range out.Header {
 		if isConfusable(name, target) || slices.Contains(wire.KeyHeaders, name) || slices.ContainsFunc(values, wire.HoldsKey) {
 			delete(out.Header, name)
@@ -80,18 +146,5 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 		taken := target.GetPlace() == hexrv1.Place_QUERY && strings.EqualFold(name, fieldName(target.GetName())) || wire.IsKeyField(target.GetHost(), name)
 		return field == "" || taken || len(wire.SecretsInField(field)) > 0 || strings.EqualFold(name, "_method") // which Symfony and Laravel take for the method
 	})
-	switch where {
-	case hexrv1.Place_BEARER:
-		out.Header.Set("Authorization", "Bearer "+value)
-	case hexrv1.Place_HEADER:
-		out.Header.Set(target.GetName(), target.GetBefore()+value)
-		if target.GetAlsoBearer() {
-			out.Header.Set("Authorization", "Bearer "+value)
-		}
-	case hexrv1.Place_BASIC:
-		out.SetBasicAuth(target.GetName(), value)
-	case hexrv1.Place_QUERY:
-		query = append(query, url.QueryEscape(target.GetName())+"="+url.QueryEscape(value))
-	} // the destination has the value for PATH. For an unknown place, the service gets no credential
 	out.URL.RawQuery = strings.Join(query, "&")
 }

@@ -29,6 +29,17 @@ func blameBroker(err error) error {
 	return err
 }
 
+// nameSecret says which of a request's two secrets a refusal is about. The cluster's messages name no path.
+func nameSecret(err error, path string, paths []string) error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || len(paths) == 1 || !countedForAgent(err) && e.Reason != "LIMIT_REACHED" {
+		return err
+	}
+	named := *e
+	named.Message = path + ": " + e.Message
+	return &named
+}
+
 // nameRequest adds the refused method and URL, without its query, to an UNBOUND error. Only the program that sent them sees it.
 func nameRequest(err error, method string, to destination) error {
 	var e *client.Error

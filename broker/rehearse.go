@@ -16,9 +16,10 @@ import (
 var errFromPage = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY",
 	Message: "its Origin or Sec-Fetch-Site header says that it comes from another site's page"}
 
-// Rehearse applies the rules of fronts and brokers to a request for /HOST[:PORT]/PATH with a placeholder, as if the cluster had
-// answered with used. It sends nothing, and reads no body. Its error is the refusal, which quotes nothing of the request.
-func Rehearse(r *http.Request, path string, used client.Used) (_ tap.Call, err error) {
+// Rehearse applies the rules of fronts and brokers to a request for /HOST[:PORT]/PATH with placeholders, as if the cluster had
+// answered with used, which is by the secret's path. It sends nothing, and reads no body. Its error is the refusal, which quotes
+// nothing of the request.
+func Rehearse(r *http.Request, path string, used map[string]client.Used) (_ tap.Call, err error) {
 	if wire.FromOtherOrigin(r, "https://"+r.Host) {
 		return tap.Call{}, errFromPage
 	}
@@ -28,11 +29,18 @@ func Rehearse(r *http.Request, path string, used client.Used) (_ tap.Call, err e
 	}
 	r.RequestURI, r.Body = r.URL.RequestURI(), nil
 	wire.AnnouncePathSecret(r)
-	to, _, part, err := parseRequest(r)
+	to, paths, part, err := parseRequest(r)
 	if err != nil {
 		return tap.Call{}, err
 	}
-	c, err := newCall(r, to, used)
+	var all uses
+	for _, secret := range paths {
+		if used[secret].Target == nil {
+			return tap.Call{}, errors.New("it also has a placeholder that is not the credential of a header")
+		}
+		all = append(all, &use{Used: used[secret], path: secret})
+	}
+	c, err := newCall(r, to, all)
 	if err != nil {
 		return tap.Call{}, err
 	}

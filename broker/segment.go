@@ -39,7 +39,7 @@ func placeInPath(r *http.Request, to destination, used client.Used) (destination
 	}
 	segments := strings.Split(strings.TrimPrefix(to.path, t.GetPrefix()+"/"), "/")
 	if !slices.Equal(wire.SecretsInField(segments[0]), wire.SecretsInFields(r)) {
-		return to, client.Value{}, wire.ErrTwoSecrets
+		return to, client.Value{}, errNotTwoHeaders
 	}
 	segments[0] = t.GetBefore() + url.PathEscape(key)
 	to.path = t.GetPrefix() + "/" + strings.Join(segments, "/")

@@ -18,8 +18,8 @@ func checkStale(r *http.Request, path, stored string) error {
 		return nil
 	}
 	texts := wire.TextsOf(r)
-	hasRandomLead := slices.ContainsFunc(wire.BeforeMarks(texts), func(before string) bool { return wire.RandomEnd(before) != "" })
-	if !hasRandomLead || wire.AnyHasLead(texts, stored) {
+	hasRandomLead := slices.ContainsFunc(wire.LeadsOf(texts, path), func(before string) bool { return wire.RandomEnd(before) != "" })
+	if !hasRandomLead || wire.AnyHasLead(texts, path, stored) {
 		return nil
 	}
 	return &client.Error{Code: codes.PermissionDenied, Reason: "STALE_PLACEHOLDER",

@@ -60,7 +60,7 @@ func TestOnlyOutagesAreReportedAgain(t *testing.T) {
 		},
 	}
 	for name, fail := range routes {
-		for err, want := range map[error]int{errNoBroker: 20, relay.ErrBrokenOff: 20, wire.ErrTwoSecrets: 1} {
+		for err, want := range map[error]int{errNoBroker: 20, relay.ErrBrokenOff: 20, wire.ErrTooManySecrets: 1} {
 			synctest.Test(t, func(t *testing.T) {
 				lines := 0
 				f := New(Config{Failed: func(string) { lines++ }}).failures

@@ -7,6 +7,8 @@ import (
 	"net/http/httputil"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+
 	"github.com/hexrdev/hexrd/broker/internal/relay"
 	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
@@ -75,8 +77,18 @@ func (t checkedTransport) RoundTrip(out *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return via.send(out)
+	resp, err := via.send(out)
+	if err == nil && len(via.scopes) > 1 && resp.Header.Get(wire.ErrorHeader) == errOneKeyBroker.Reason {
+		_ = resp.Body.Close()
+		return nil, errOneKeyBroker
+	}
+	return resp, err
 }
+
+// errOneKeyBroker replaces the refusal of a broker of 0.10.0, which advises making a key readable. No later broker has this reason.
+var errOneKeyBroker = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
+	Message: "the request has two hidden keys, but the broker runs an earlier release of hexrd, which adds only one. " +
+		"Upgrade the broker. On a dev machine, run `hexrd dev stop`, and start the program again"}
 
 // send passes a request to the broker. The sender renews its token there until the request's context ends.
 func (via route) send(out *http.Request) (*http.Response, error) {
@@ -90,5 +102,5 @@ func (via route) send(out *http.Request) (*http.Response, error) {
 	}
 	f.running.Add(1)
 	context.AfterFunc(out.Context(), func() { f.running.Add(-1) })
-	return f.sendWithRetry(out, wire.Envelope{Token: token, Front: f.id, Scope: via.scope})
+	return f.sendWithRetry(out, wire.Envelope{Token: token, Front: f.id, Scopes: via.scopes})
 }

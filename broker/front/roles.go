@@ -3,7 +3,7 @@ package front
 import (
 	"context"
 	"net/http"
-	"strings"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 
@@ -28,34 +28,39 @@ func (f *Front) SetRole(tag string, c Config) (upkeep func(context.Context)) {
 
 // route is how a request goes to the broker.
 type route struct {
-	sender *Front // whose token it gets
-	scope  string // that must hold its secret; empty: any
+	sender *Front      // whose token it gets
+	scopes wire.Scopes // with an entry for each of its secrets
 }
 
-// route chooses the role in the request's placeholder as the sender, or else f. It fails if the sender may not use the secret.
+// route chooses the role in the request's placeholders as the sender, or else f. It fails if the sender may not use every secret.
 func (f *Front) route(r *http.Request) (route, error) {
-	via := route{sender: f}
+	via := route{sender: f, scopes: wire.Scopes{}}
 	named := wire.SecretsOf(r)
 	if len(named) == 0 {
 		return via, nil // the broker explains what is missing
 	}
-	if len(named) > 1 {
-		return route{}, wire.ErrTwoSecrets
+	paths, tag, tagged, err := wire.SplitRole(named)
+	if err != nil {
+		return route{}, err
 	}
-	if !wasGiven(r, named[0]) {
+	if slices.ContainsFunc(named, func(secret string) bool { return !wasGiven(r, secret) }) {
 		return route{}, errNotGiven
 	}
-	path, tag, tagged := strings.Cut(named[0], "//")
 	if role, known := f.roles.Load(tag); known {
 		via.sender = role.(*Front)
 	} else if tagged {
 		return route{}, errUnknownRole
 	}
-	if scope := via.sender.cfg.Scope; scope != nil {
-		via.scope = scope(path)
-	}
-	if allow := via.sender.cfg.Allow; allow != nil {
-		return via, allow(path)
+	for _, path := range paths {
+		via.scopes[path] = ""
+		if scope := via.sender.cfg.Scope; scope != nil {
+			via.scopes[path] = scope(path)
+		}
+		if allow := via.sender.cfg.Allow; allow != nil {
+			if err := allow(path); err != nil {
+				return route{}, err
+			}
+		}
 	}
 	return via, nil
 }

@@ -46,7 +46,7 @@ func (t *Tunnels) checkBridgeLead(r *http.Request) error {
 		return nil
 	}
 	for _, path := range wire.SecretsOf(r) {
-		if lead := t.rules[path].Lead; lead == "" || !wire.AnyHasLead(wire.TextsOf(r), lead) {
+		if lead := t.rules[path].Lead; lead == "" || !wire.AnyHasLead(wire.TextsOf(r), path, lead) {
 			return errBridgeLead
 		}
 	}

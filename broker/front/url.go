@@ -45,11 +45,11 @@ func (rules urlRules) check(r *http.Request, host string, via entrance) error {
 	for _, named := range wire.SecretsOf(r) {
 		path, tag, _ := strings.Cut(named, "//")
 		rule := rules[path]
-		texts, onlyInURL := textsFromURL(r, rule.takesBasic(host))
+		texts, onlyInURL := textsFromURL(r, path, rule.takesBasic(host))
 		switch {
 		case !onlyInURL, rule.Guessable, tag != "": // a role's tag is as hard to guess as a lead, and route checks it
-		case rule.Lead != "" && wire.AnyHasLead(texts, rule.Lead):
-		case (rule.Lead == "" || via == viaBaseURL) && rule.isInPlace(r, host):
+		case rule.Lead != "" && wire.AnyHasLead(texts, path, rule.Lead):
+		case (rule.Lead == "" || via == viaBaseURL) && rule.isInPlace(r, host, path):
 		default:
 			return rules.refusal(path)
 		}
@@ -78,15 +78,15 @@ func (rule URLRule) takesBasic(host string) bool {
 		slices.ContainsFunc(rule.Targets, func(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_BASIC })
 }
 
-// isInPlace reports whether a URL has a placeholder in the path or the query parameter in which the host takes the key.
-func (rule URLRule) isInPlace(r *http.Request, host string) bool {
-	inParameter := func(name string) bool { return len(wire.SecretsIn(r.URL.Query().Get(name))) > 0 }
+// isInPlace reports whether a URL has the secret's placeholder in the path or the query parameter in which the host takes the key.
+func (rule URLRule) isInPlace(r *http.Request, host, path string) bool {
+	inParameter := func(name string) bool { return wire.Names(r.URL.Query().Get(name), path) }
 	return slices.ContainsFunc(rule.Targets, func(t *hexrv1.Target) bool {
 		switch {
 		case t.GetHost() != host:
 			return false
 		case t.GetPlace() == hexrv1.Place_PATH:
-			return len(wire.SecretsIn(r.URL.Path)) > 0
+			return wire.Names(r.URL.Path, path)
 		case t.GetPlace() == hexrv1.Place_QUERY && inParameter(t.GetName()):
 			return true
 		}
@@ -100,15 +100,16 @@ func presetAt(host string) presets.Service {
 	return service
 }
 
-// textsFromURL returns the parts of a request that a URL decides, if no other part has a placeholder. Clients fill two headers from
-// URLs: Referer, and Basic credentials from https://USER:PASSWORD@HOST. The latter count as the program's own if takesBasic is set.
-func textsFromURL(r *http.Request, takesBasic bool) (texts []string, onlyInURL bool) {
+// textsFromURL returns the parts of a request that a URL decides, if no other part names the secret at path. Another key's
+// header proves nothing, since clients keep their headers when they follow a redirect. Clients fill two headers from URLs: Referer,
+// and Basic credentials from https://USER:PASSWORD@HOST. The latter count as the program's own if takesBasic is set.
+func textsFromURL(r *http.Request, path string, takesBasic bool) (texts []string, onlyInURL bool) {
 	texts = []string{r.RequestURI, r.URL.Path, wire.DecodeField(r.URL.RawQuery)}
 	for name, values := range r.Header {
 		for _, value := range values {
 			if text := wire.DecodeBasic(value); name == "Referer" || text != value && !takesBasic {
 				texts = append(texts, text)
-			} else if len(wire.SecretsIn(text)) > 0 {
+			} else if wire.Names(text, path) {
 				return nil, false
 			}
 		}

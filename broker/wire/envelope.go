@@ -3,6 +3,7 @@
 package wire
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,13 +15,43 @@ const AgentHeader = "Hexr-Agent-Token"
 
 // Envelope is what a front tells the broker about a request.
 type Envelope struct {
-	Token string // the agent's JWT-SVID
-	Front string // tells apart the processes that share a SPIFFE ID
-	Scope string // see front.Config.Scope
+	Token  string // the agent's JWT-SVID
+	Front  string // tells apart the processes that share a SPIFFE ID
+	Scopes Scopes // see front.Config.Scope
+}
+
+// Scopes has the scope that must hold each of a request's secrets, by path. An empty scope allows any. The entry for the empty path
+// applies to the secrets that have none of their own.
+//
+// They are not matched to the secrets by position, because a program can put a placeholder where the front sees it and the broker
+// does not, such as in a second User-Agent header.
+type Scopes map[string]string
+
+// Of returns the scope for the secret at path.
+func (s Scopes) Of(path string) string {
+	if scope, found := s[path]; found {
+		return scope
+	}
+	return s[""]
+}
+
+// noScope is refused by every node.
+const noScope = "?"
+
+// fields encodes a single secret's scope as scope=SCOPE, and those of two as scope.PATH=SCOPE. Brokers of 0.10.0 read only the first
+// form, so beside the second it allows nothing.
+func (s Scopes) fields() (text string) {
+	for path, scope := range s {
+		if len(s) == 1 {
+			return "&scope=" + url.QueryEscape(scope)
+		}
+		text = cmp.Or(text, "&scope="+noScope) + "&scope." + url.QueryEscape(path) + "=" + url.QueryEscape(scope)
+	}
+	return text
 }
 
 func (e Envelope) AddTo(r *http.Request) {
-	r.Header[AgentHeader] = []string{e.Token, "front=" + url.QueryEscape(e.Front) + "&scope=" + url.QueryEscape(e.Scope)}
+	r.Header[AgentHeader] = []string{e.Token, "front=" + url.QueryEscape(e.Front) + e.Scopes.fields()}
 }
 
 // TakeEnvelope removes the envelope from a request.
@@ -28,8 +59,12 @@ func TakeEnvelope(r *http.Request) Envelope {
 	e := Envelope{Token: r.Header.Get(AgentHeader)}
 	if values := r.Header[AgentHeader]; len(values) > 1 {
 		rest, _ := url.ParseQuery(values[1]) // a sender gains nothing from a malformed field, since it could leave it out
-		e.Front = rest.Get("front")
-		e.Scope = strings.ToValidUTF8(rest.Get("scope"), "?") // so that gRPC can send it, and a node refuses it
+		e.Front, e.Scopes = rest.Get("front"), Scopes{}
+		for name := range rest {
+			if field, path, _ := strings.Cut(name, "."); field == "scope" {
+				e.Scopes[path] = strings.ToValidUTF8(rest.Get(name), noScope) // so that gRPC can send it
+			}
+		}
 	}
 	r.Header.Del(AgentHeader)
 	return e

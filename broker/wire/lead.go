@@ -20,22 +20,26 @@ func RandomEnd(text string) string {
 	return ""
 }
 
-// BeforeMarks returns what precedes each placeholder in the texts.
-func BeforeMarks(texts []string) (all []string) {
+// LeadsOf returns what precedes each placeholder for the secret at path in the texts.
+func LeadsOf(texts []string, path string) (all []string) {
 	for _, text := range texts {
-		if strings.Contains(text, hexrv1.PlaceholderMark) {
-			parts := strings.Split(text, hexrv1.PlaceholderMark)
-			all = append(all, parts[:len(parts)-1]...)
+		if !strings.Contains(text, hexrv1.PlaceholderMark) {
+			continue
+		}
+		for _, at := range Placeholders.FindAllStringIndex(text, -1) {
+			if Names(text[at[0]:at[1]], path) {
+				all = append(all, text[:at[0]])
+			}
 		}
 	}
 	return all
 }
 
-// AnyHasLead reports whether a placeholder in the texts follows the end of the lead.
-func AnyHasLead(texts []string, lead string) bool {
+// AnyHasLead reports whether a placeholder for the secret at path follows the end of the lead in one of the texts.
+func AnyHasLead(texts []string, path, lead string) bool {
 	lead = lead[strings.LastIndex(lead, "/")+1:] // a webhook's lead starts with its URL
 	lead = lead[max(0, len(lead)-leadEnd):]
-	return slices.ContainsFunc(BeforeMarks(texts), func(before string) bool {
+	return slices.ContainsFunc(LeadsOf(texts, path), func(before string) bool {
 		return subtle.ConstantTimeCompare([]byte(before[max(0, len(before)-len(lead)):]), []byte(lead)) == 1
 	})
 }

@@ -60,11 +60,6 @@ var (
 			"Check that a .env file does not override it"}
 	// ErrNoCredentials makes git try again with its credentials. After a second 401 it would erase those that it has stored.
 	ErrNoCredentials = &client.Error{Code: codes.Unauthenticated, Reason: ErrNoPlaceholder.Reason, Message: ErrNoPlaceholder.Message}
-	ErrTwoSecrets    = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
-		Message: "the request has placeholders for two secrets, and the broker adds only one key to a request. " +
-			"If the service needs both, make one of them readable with `hexrd put PATH --broker none` (that needs the key: see docs/leaving.md), " +
-			"and remove any `# hexrd:` comment above it. " +
-			"If one goes in Authorization or X-Api-Key, keep that one hidden, because the broker removes those headers"}
 )
 
 // SecretsOf returns the paths of the secrets that a request names. Its URL's path counts only if no header or query field names

@@ -40,7 +40,7 @@ func (u *use) rehearse(r tap.Request, k *key, places []place) *call {
 		return nil
 	}
 	hidden, path := withPlaceholder(r, k, places)
-	brokered, err := broker.Rehearse(hidden, "/"+r.Service+path, client.Used{Target: found[0], Value: client.NewValue([]byte(k.needle))})
+	brokered, err := broker.Rehearse(hidden, "/"+r.Service+path, map[string]client.Used{k.GetPath(): {Target: found[0], Value: client.NewValue([]byte(k.needle))}})
 	if err == nil {
 		err = checkUse(found[0], r.Method, brokered.Path)
 	}
