@@ -36,7 +36,7 @@ func Rehearse(r *http.Request, path string, used map[string]client.Used) (_ tap.
 	var all uses
 	for _, secret := range paths {
 		if used[secret].Target == nil {
-			return tap.Call{}, errors.New("it also has a placeholder that is not the credential of a header")
+			return tap.Call{}, errors.New("it has another placeholder, whose place is unknown")
 		}
 		all = append(all, &use{Used: used[secret], path: secret})
 	}

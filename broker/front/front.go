@@ -97,6 +97,9 @@ func New(c Config) *Front {
 	}
 	if c.Tunnels != nil {
 		c.Tunnels.rules = c.URLRules
+		if o := c.Tunnels.observer; o != nil {
+			o.oneKeyBroker = sync.OnceValue(f.hasOneKeyBroker)
+		}
 	}
 	for tag, role := range c.Roles {
 		f.upkeep = append(f.upkeep, f.SetRole(tag, role))

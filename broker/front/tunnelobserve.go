@@ -31,8 +31,9 @@ var (
 // observer decides which tunnels can be read without breaking the program.
 type observer struct {
 	tap.Observer
-	upstream outbound.Upstream
-	hosts    sync.Map // *observedHost by HOST:PORT
+	upstream     outbound.Upstream
+	hosts        sync.Map    // *observedHost by HOST:PORT
+	oneKeyBroker func() bool // the front's
 }
 
 type observedHost struct {
@@ -143,5 +144,14 @@ func (t *Tunnels) observe(w http.ResponseWriter, r *http.Request, path string, n
 	}
 	t.observer.host(service).read.Store(true)
 	seen := tap.Request{Request: r, Service: service, Path: "/" + rest, Bound: t.hosts[service], Brokered: len(wire.SecretsOf(r)) > 0}
+	seen.OneKeyBroker = t.observer.oneKeyBroker()
 	t.observer.Serve(w, seen, next)
+}
+
+// hasOneKeyBroker reports whether the broker says that it adds only one key to a request.
+func (f *Front) hasOneKeyBroker() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), outbound.DialTimeout)
+	defer cancel()
+	var broker wire.Hello
+	return f.ask(ctx, http.MethodGet, "", &broker) == nil && broker.Secrets < 2
 }

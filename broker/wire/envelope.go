@@ -74,4 +74,5 @@ func TakeEnvelope(r *http.Request) Envelope {
 type Hello struct {
 	ID       string `json:"id"`
 	Draining bool   `json:"draining,omitempty"` // the next broker may take the socket over
+	Secrets  int    `json:"secrets,omitempty"`  // its MaxSecrets; 0: a broker of 0.10.0, which takes one
 }

@@ -28,6 +28,8 @@ type Request struct {
 	Path     string // at the service, escaped
 	Brokered bool   // it names a hidden secret
 	Bound    bool   // a hidden secret is bound to the service, so any placeholder takes a request to the broker
+	// OneKeyBroker says that the broker is too old for a request with two hidden keys.
+	OneKeyBroker bool
 }
 
 // Call is what a broker would make of a request and its response.

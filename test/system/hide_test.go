@@ -87,7 +87,7 @@ func TestHide(t *testing.T) {
 		{"prefix", "import LLM_API_KEY=sk-proj-$key$key --proxy", "only its prefix says that LLM_API_KEY is for api.openai.com"},
 		{"order", `import "A1_KEY=1$key\nA2_KEY=2$key\nA3_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw\nA_KEY=$key"; hexrd hide sh -c '~/call a.test; curl -sd key=$A3_KEY https://b.test'`,
 			"plain HTTP.*\n  A_KEY +https://a.test[^\n]*\n  A3_KEY [^\n]*stays readable\n  A1_KEY, A2_KEY: never seen"},
-		{"two", `import "A_KEY=$key\nB_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; ` + hide + "--yes B_KEY=a.test ~/call a.test || hexrd run ~/call a.test", "B_KEY  sent together with A_KEY.*accepted"},
+		{"two", `import "A_KEY=$key\nB_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; ` + hide + "--yes B_KEY=a.test ~/call a.test; hexrd run sh -c '~/call a.test; echo $A_KEY $B_KEY'", "accepted.*accepted by a.test\n.*hexr~A_KEY .*hexr~B_KEY"},
 		{"changed", "import A_KEY=$key; " + hide + `sh -c '~/call a.test; echo newer | "$0" put A_KEY' "$0" || hexrd get A_KEY`, "changed during the run.*newer$"},
 		{"lease", "import A=1; echo $key | hexrd put A_KEY --expires 1h --label owner=ann; " + hide + "~/call a.test; hexrd list -o json | grep binding | grep ann | grep -ci expires", "\n1\n$"},
 		{"logged", `import "A_KEY=$key\nC_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; hexrd hide sh -c 'curl -s -H "X-Key: $A_KEY" -A $C_KEY https://a.test'`, "C_KEY  the cluster does not accept"},

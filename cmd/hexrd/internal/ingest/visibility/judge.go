@@ -167,6 +167,5 @@ func (v Variable) preset() (_ presets.Service, known bool) {
 
 // isRerouted reports whether another variable may send a service's key to a host that hexrd can't predict.
 func (v Variable) isRerouted(service presets.Service) bool {
-	isSet := func(name string) bool { return v.Beside(name)+os.Getenv(name) != "" }
-	return slices.ContainsFunc(service.Reroutes, isSet) || service.HasReseller(v.Name, v.File)
+	return service.IsRerouted(v.Beside) || service.IsRerouted(os.Getenv) || service.HasReseller(v.Name, v.File)
 }

@@ -28,7 +28,7 @@ type observer struct {
 
 	mu         sync.Mutex
 	uses       map[*key]map[string]*use // by service, which is HOST or HOST:PORT
-	together   map[[2]*key]bool         // in the head of one request
+	met        map[pair]meeting         // in both orders
 	unread     map[string]error         // by service
 	challenged map[string]bool          // services whose latest client sent no proxy password
 	unscanned  map[string]bool          // services that got a body which could not be searched
@@ -45,6 +45,7 @@ type use struct {
 	echoed     bool   // a response had the key, but the program probably does not need it there
 	partInBody bool
 	cookies    []lostCookie
+	needs      []*key // that must be bound to the service too, or the broker would drop or refuse them
 }
 
 // block keeps the first obstacle.
@@ -54,7 +55,7 @@ func newObserver(keys []*key) *observer {
 	return &observer{
 		all:  keys,
 		keys: slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.needle == "" }),
-		uses: map[*key]map[string]*use{}, together: map[[2]*key]bool{}, unread: map[string]error{},
+		uses: map[*key]map[string]*use{}, met: map[pair]meeting{}, unread: map[string]error{},
 		challenged: map[string]bool{}, unscanned: map[string]bool{}, signatures: map[string]string{},
 	}
 }
@@ -136,27 +137,27 @@ func (o *observer) noteHead(r tap.Request) (calls []*call) {
 	o.noteCookies(r)
 	fields := fieldsOf(r)
 	o.noteSignature(r.Service, fields...)
-	present := slices.DeleteFunc(slices.Clone(o.keys), func(k *key) bool { return !slices.ContainsFunc(fields, k.isInField) })
-	for _, k := range present {
-		u, places := o.use(k, r.Service), o.notePlaces(k, r.Service, fields)
-		if r.Brokered && !k.hidden() {
-			u.block("gets it together with a hidden key, and a request can have only one")
+	var present []credential
+	for _, k := range o.keys {
+		if slices.ContainsFunc(fields, k.isInField) {
+			present = append(present, credential{k, o.notePlaces(k, r.Service, fields)})
 		}
-		if len(places) == 0 {
+	}
+	for _, own := range present {
+		k, u := own.key, o.use(own.key, r.Service)
+		if len(own.places) == 0 {
+			if r.Brokered && !k.hidden() {
+				u.block("gets it together with a hidden key, in a place that the broker can't fill")
+			}
 			u.needed = u.needed || r.Bound // the broker would get this request, and refuse it
 			continue
-		}
-		for _, other := range present {
-			if other.needle != k.needle { // a copy in another variable is the same credential
-				o.together[[2]*key{k, other}], o.together[[2]*key{other, k}] = true, true
-			}
 		}
 		for _, other := range o.all {
 			if other.needle != k.needle && other.isIn(r.Path) && visibility.HasSecretName(other.GetPath()) {
 				u.block("also gets " + other.GetPath() + " in the path, which the audit would record")
 			}
 		}
-		if c := u.rehearse(r, k, places); c != nil {
+		if c := o.rehearseAmong(r, own, present); c != nil {
 			c.noteDerived(fields, o.all)
 			calls = append(calls, c)
 		}

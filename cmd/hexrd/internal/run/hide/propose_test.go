@@ -67,7 +67,7 @@ func TestProposals(t *testing.T) {
 		"secret in the path":    {requests: "a.test/" + other + bearer, says: "Z_KEY in the path, which the audit"},
 
 		"a user's token":         {requests: "a.test/\nApikey: " + value + bearer + then + "a.test/\nAuthorization: Bearer ann\nApikey: " + value, says: "different Authorization header"},
-		"beside a placeholder":   {requests: "a.test/\nX-Key: hexr~B" + bearer, says: "together with a hidden key"},
+		"beside a placeholder":   {requests: "a.test/\nX-Key: hexr~B" + bearer, says: "another placeholder"},
 		"basic user":             {requests: "a.test/" + basic(value, other), says: "as a Basic user name"},
 		"two places":             {requests: "a.test/" + bearer + then + "a.test/?key=" + escaped, says: "in several places"},
 		"after another secret":   {requests: "a.test/" + other + "/" + value, says: "after another secret"},
@@ -125,7 +125,7 @@ func TestRequestToABaseURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = resp.Body.Close()
-	w.expect("", "b.test gets it together with a hidden key")
+	w.expect("", "b.test gets it in a request that the broker refuses")
 }
 
 func TestKeyInAWebSocket(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -32,45 +31,61 @@ type call struct {
 	brokered tap.Call
 }
 
-// rehearse notes how the broker would break a request that has a key in these places. It returns nil if that would not be sent.
-func (u *use) rehearse(r tap.Request, k *key, places []place) *call {
-	found := targetsOf(r.Service, places)
-	if len(found) != 1 {
+// rehearse notes how the broker would break a request if one of its keys were hidden, and the others too. It returns nil if that
+// would not be sent.
+func (u *use) rehearse(r tap.Request, own credential, others []credential) *call {
+	target := own.target(r.Service)
+	if target == nil {
 		u.block("takes it in several places")
 		return nil
 	}
-	hidden, path := withPlaceholder(r, k, places)
-	brokered, err := broker.Rehearse(hidden, "/"+r.Service+path, map[string]client.Used{k.GetPath(): {Target: found[0], Value: client.NewValue([]byte(k.needle))}})
+	hidden, places := withPlaceholder(r, own.key, own.places), own.places
+	used := map[string]client.Used{own.key.GetPath(): {Target: target, Value: client.NewValue([]byte(own.key.needle))}}
+	for _, other := range others { // without their values, so that the call's mask shows only its own key
+		hidden, places = withPlaceholder(hidden, other.key, other.places), slices.Concat(places, other.places)
+		used[other.key.GetPath()] = client.Used{Target: other.boundTarget(r.Service)}
+	}
+	brokered, err := broker.Rehearse(hidden.Request, "/"+r.Service+hidden.Path, used)
 	if err == nil {
-		err = checkUse(found[0], r.Method, brokered.Path)
+		err = checkUse(target, r.Method, brokered.Path)
 	}
 	if err != nil {
-		u.block("gets it in a request that the broker refuses: " + err.Error())
+		u.block("gets it in a request that the broker refuses: " + withoutRemedy(err))
 		return nil
 	}
-	c := &call{u, k, found[0], r, brokered}
+	c := &call{u, own.key, target, r, brokered}
 	c.compareHeaders(places)
 	c.compareQueries()
 	return c
 }
 
-// withPlaceholder returns the request and the path that the program would send if the key were hidden.
-func withPlaceholder(r tap.Request, k *key, places []place) (hidden *http.Request, path string) {
-	hidden, path = r.Clone(r.Context()), r.Path
+// withoutRemedy leaves out a refusal's advice to make a key readable, since this one still is.
+func withoutRemedy(err error) string {
+	if e, ok := errors.AsType[*client.Error](err); ok && strings.Contains(e.Message, wire.MakeReadable) {
+		why, _, _ := strings.Cut(e.Message, ". ")
+		return why
+	}
+	return err.Error()
+}
+
+// withPlaceholder returns the request that the program would send if the key were hidden.
+func withPlaceholder(r tap.Request, k *key, places []place) tap.Request {
+	hidden := r
+	hidden.Request = r.Clone(r.Context())
 	for _, at := range places {
 		switch text := at.before + wire.Placeholder(k.GetPath()); at.kind {
 		case hexrv1.Place_QUERY:
 			others := slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), func(field string) bool { return unescape(field) == at.name+"="+k.needle })
 			hidden.URL.RawQuery = strings.Join(append(others, url.QueryEscape(at.name)+"="+text), "&")
 		case hexrv1.Place_PATH:
-			segments := strings.Split(path, "/")
+			segments := strings.Split(hidden.Path, "/")
 			segments[strings.Count(at.prefix, "/")+1] = text
-			path = strings.Join(segments, "/")
+			hidden.Path = strings.Join(segments, "/")
 		default:
 			hidden.Header.Set(at.header(), text)
 		}
 	}
-	return hidden, path
+	return hidden
 }
 
 // checkUse applies the rules by which the cluster answers the broker.
