@@ -95,7 +95,7 @@ func (o *observer) meet(r tap.Request, own, other credential, hidden, readable [
 	case len(other.places) == 0:
 		both.block("gets " + other.key.GetPath() + " in a place that the broker can't fill")
 	case r.OneKeyBroker:
-		both.block("gets both, but " + oldBroker)
+		both.block("could not be called: " + oldBroker)
 	default:
 		both.rehearse(r, own, append(slices.Clip(hidden), other))
 	}
