@@ -22,13 +22,17 @@ func RandomEnd(text string) string {
 
 // LeadsOf returns what precedes each placeholder for the secret at path in the texts.
 func LeadsOf(texts []string, path string) (all []string) {
+	want := Placeholder(path)
 	for _, text := range texts {
-		if !strings.Contains(text, hexrv1.PlaceholderMark) {
-			continue
-		}
-		for _, at := range Placeholders.FindAllStringIndex(text, -1) {
-			if Names(text[at[0]:at[1]], path) {
-				all = append(all, text[:at[0]])
+		for at := 0; ; {
+			i := strings.Index(text[at:], hexrv1.PlaceholderMark)
+			if i < 0 {
+				break
+			}
+			start := at + i
+			at = len(text) - len(strings.TrimLeft(text[start:], placeholderChars))
+			if name, _, _ := strings.Cut(text[start:at], "~~"); name == want { // without a role's tag
+				all = append(all, text[:start])
 			}
 		}
 	}

@@ -20,7 +20,10 @@ func Placeholder(path string) string {
 	return hexrv1.PlaceholderMark + strings.ReplaceAll(path, "/", "~")
 }
 
-var Placeholders = regexp.MustCompile(hexrv1.PlaceholderMark + `[A-Za-z0-9._~-]+`)
+// placeholderChars are those of a placeholder, from its mark to the end of a role's tag.
+const placeholderChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._~-"
+
+var Placeholders = regexp.MustCompile(hexrv1.PlaceholderMark + "[" + placeholderChars + "]+")
 
 // SecretsIn returns the paths of the secrets whose placeholders a text holds.
 func SecretsIn(text string) (paths []string) {

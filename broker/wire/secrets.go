@@ -37,11 +37,4 @@ func SplitRole(named []string) (paths []string, tag string, tagged bool, err err
 }
 
 // Names reports whether a text has a placeholder for the secret at path, with or without a role's tag.
-func Names(text, path string) bool {
-	for _, name := range SecretsIn(text) {
-		if own, _, _ := strings.Cut(name, "//"); own == path {
-			return true
-		}
-	}
-	return false
-}
+func Names(text, path string) bool { return len(LeadsOf([]string{text}, path)) > 0 }
