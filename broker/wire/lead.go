@@ -20,22 +20,30 @@ func RandomEnd(text string) string {
 	return ""
 }
 
-// BeforeMarks returns what precedes each placeholder in the texts.
-func BeforeMarks(texts []string) (all []string) {
+// LeadsOf returns what precedes each placeholder for the secret at path in the texts.
+func LeadsOf(texts []string, path string) (all []string) {
+	want := Placeholder(path)
 	for _, text := range texts {
-		if strings.Contains(text, hexrv1.PlaceholderMark) {
-			parts := strings.Split(text, hexrv1.PlaceholderMark)
-			all = append(all, parts[:len(parts)-1]...)
+		for at := 0; ; {
+			i := strings.Index(text[at:], hexrv1.PlaceholderMark)
+			if i < 0 {
+				break
+			}
+			start := at + i
+			at = len(text) - len(strings.TrimLeft(text[start:], placeholderChars))
+			if name, _, _ := strings.Cut(text[start:at], "~~"); name == want { // without a role's tag
+				all = append(all, text[:start])
+			}
 		}
 	}
 	return all
 }
 
-// AnyHasLead reports whether a placeholder in the texts follows the end of the lead.
-func AnyHasLead(texts []string, lead string) bool {
+// AnyHasLead reports whether a placeholder for the secret at path follows the end of the lead in one of the texts.
+func AnyHasLead(texts []string, path, lead string) bool {
 	lead = lead[strings.LastIndex(lead, "/")+1:] // a webhook's lead starts with its URL
 	lead = lead[max(0, len(lead)-leadEnd):]
-	return slices.ContainsFunc(BeforeMarks(texts), func(before string) bool {
+	return slices.ContainsFunc(LeadsOf(texts, path), func(before string) bool {
 		return subtle.ConstantTimeCompare([]byte(before[max(0, len(before)-len(lead)):]), []byte(lead)) == 1
 	})
 }
