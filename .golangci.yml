@@ -110,7 +110,7 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/client, desc: "a node is not a client"}
             - {pkg: github.com/hexrdev/hexrd/broker, desc: "a node is not a client"}
         helpers:
-          files: ["**/internal/broadcast/*.go", "**/internal/clockskew/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
+          files: ["**/internal/broadcast/*.go", "**/internal/clockskew/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/handshakes/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/uncached/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/internal/fault, github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
           deny:

@@ -63,7 +63,7 @@ func TestCallersTakeTurnsWithoutCPU(t *testing.T) {
 // TestHandshakesWithoutCPU: callers get a fifth of the time, and other nodes don't wait for them.
 func TestHandshakesWithoutCPU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := handshakesOf(t, Limits{})
+		h := turnsOf(Limits{})
 		h.load.ShortOfCPU = always
 		ctx, finish := context.WithCancel(t.Context())
 		conn, other := net.Pipe()

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"net"
 	"sync"
 	"time"
 )
@@ -195,13 +194,4 @@ func (s *connections) close() {
 		_ = c.Close()
 	}
 	s.wg.Wait()
-}
-
-// hostOf is the address without its port.
-func hostOf(addr string) string {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return addr
-	}
-	return host
 }

@@ -32,10 +32,7 @@ func FuzzHello(f *testing.F) {
 		f.Add(hello(f, client.Client("", alpn...)))
 	}
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
-	hand, err := newHandshakes(Limits{HandshakeRate: 1 << 30, HandshakeRateAll: 1 << 30}.withDefaults())
-	if err != nil {
-		f.Fatal(err)
-	}
+	hand := newTurns(Limits{HandshakeRate: 1 << 30, HandshakeRateAll: 1 << 30}.withDefaults())
 	cfg := serverConfig(newTLS("node/n1", longLived), hand)
 	f.Fuzz(func(t *testing.T, first []byte) {
 		conn := tls.Server(&script{in: bytes.NewReader(first)}, cfg)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/handshakes"
 )
 
 // Pool is a share of a node's connections. A new connection always gets in, and evicts another one of its own pool if that is
@@ -72,7 +74,7 @@ func newRoom(l Limits, tenantOf func(id string) string) *room {
 func (r *room) accountOf(c *Conn) account {
 	id := cmp.Or(c.peer.ID, c.holder)
 	if id == "" || c.cameRefused { // a revoked certificate must not evict the connections of its replacement
-		return account{pool: PoolAnonymous, caller: cmp.Or(id, hostOf(c.peer.Addr))}
+		return account{pool: PoolAnonymous, caller: cmp.Or(id, handshakes.Source(c.peer.Addr))}
 	}
 	if tenant := r.tenantOf(id); tenant != "" {
 		return account{PoolTenants, tenant, id}

@@ -29,7 +29,7 @@ func (l *Listener) Shed(ctx context.Context, within time.Duration) {
 	if len(conns) <= fewConnections || !sleep.For(ctx, shedNotice) {
 		return
 	}
-	l.handshakes.shedding.Store(true)
+	l.turns.shedding.Store(true)
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	every := min(shedEvery, (within-shedNotice)/time.Duration(len(conns)))
@@ -49,7 +49,7 @@ func betweenCalls(c *Conn) bool {
 }
 
 // turnsAway keeps the clients that were shed from coming back. HTTP stays open, for probes and for clients that don't retry.
-func (h *handshakes) turnsAway(proto protocol) bool {
+func (h *turns) turnsAway(proto protocol) bool {
 	failsOver := proto == protoSession || proto == protoGRPC
 	return failsOver && h.shedding.Load()
 }

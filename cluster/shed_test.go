@@ -13,7 +13,7 @@ import (
 func withCallers(t *testing.T, callers int) (*Listener, []*Conn) {
 	t.Helper()
 	limits := Limits{Connections: 10_000}.withDefaults()
-	l := &Listener{handshakes: handshakesOf(t, limits), conns: &connections{room: newRoom(limits, nil), open: map[*Conn]struct{}{}}}
+	l := &Listener{turns: turnsOf(limits), conns: &connections{room: newRoom(limits, nil), open: map[*Conn]struct{}{}}}
 	var conns []*Conn
 	for _, peer := range append(slices.Repeat([]Peer{{ID: "agent/a"}}, callers), Peer{ID: "node/n2", Node: "n2"}) {
 		pipe, _ := net.Pipe()
@@ -56,7 +56,7 @@ func TestAFleetIsShedEvenly(t *testing.T) {
 			t.Error("a call or another node lost its connection")
 		}
 		for proto, admitted := range map[protocol]bool{protoSession: false, protoGRPC: false, protoHTTP: true, protoRaft: true, protoNode: true} {
-			if err := l.handshakes.wait(t.Context(), "10.0.0.1", proto, never); admitted != (err == nil) {
+			if err := l.turns.wait(t.Context(), "10.0.0.1", proto, never); admitted != (err == nil) {
 				t.Errorf("a handshake for %s: %v", proto, err)
 			}
 		}

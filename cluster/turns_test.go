@@ -11,21 +11,16 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/handshakes"
 )
+
+func turnsOf(limits Limits) *turns { return newTurns(limits.withDefaults()) }
 
 func never() bool { return false }
 
-func handshakesOf(t *testing.T, limits Limits) *handshakes {
-	t.Helper()
-	h, err := newHandshakes(limits.withDefaults())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
-}
-
 // shake waits for a turn, and finishes its handshake at once.
-func shake(ctx context.Context, h *handshakes, source string, proto protocol, left func() bool) error {
+func shake(ctx context.Context, h *turns, source string, proto protocol, left func() bool) error {
 	err := h.wait(ctx, source, proto, left)
 	if err == nil {
 		h.endTurn(proto)
@@ -38,7 +33,7 @@ func shake(ctx context.Context, h *handshakes, source string, proto protocol, le
 func TestHandshakeRate(t *testing.T) {
 	// Not parallel: it only computes, and would slow the handshakes of other tests.
 	synctest.Test(t, func(t *testing.T) {
-		h := handshakesOf(t, Limits{HandshakeRate: 100, HandshakeRateAll: 1 << 30})
+		h := turnsOf(Limits{HandshakeRate: 100, HandshakeRateAll: 1 << 30})
 		begin := time.Now()
 		wait := func(source string, proto protocol) (time.Duration, error) {
 			ctx, cancel := context.WithDeadline(t.Context(), begin.Add(5*time.Second))
@@ -83,7 +78,7 @@ func TestHandshakeRate(t *testing.T) {
 func TestHandshakeRateOfAll(t *testing.T) {
 	// Not parallel: it only computes, and would slow the handshakes of other tests.
 	synctest.Test(t, func(t *testing.T) {
-		h := handshakesOf(t, Limits{HandshakeRateAll: 500})
+		h := turnsOf(Limits{HandshakeRateAll: 500})
 		var answered atomic.Int64
 		for i := range 1000 {
 			go func() {
@@ -96,7 +91,7 @@ func TestHandshakeRateOfAll(t *testing.T) {
 		if n := answered.Load(); n > 11 {
 			t.Errorf("%d are answered at once", n)
 		}
-		time.Sleep(2*time.Second + 2*longestTurnPause)
+		time.Sleep(2*time.Second + 2*handshakes.LongestPause)
 		synctest.Wait()
 		if n := answered.Load(); n != 1000 {
 			t.Errorf("%d are answered in the end", n)
@@ -107,7 +102,7 @@ func TestHandshakeRateOfAll(t *testing.T) {
 // TestTurnsGoToClientsThatStillWait: clients behind one address give up after 1.5 s and dial again, as Go clients up to 0.6.0 do.
 func TestTurnsGoToClientsThatStillWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := handshakesOf(t, Limits{HandshakeRate: 100})
+		h := turnsOf(Limits{HandshakeRate: 100})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // 200 turns at once, and 800 in 8 s
 		defer cancel()
 		var clients sync.WaitGroup
@@ -136,7 +131,7 @@ func TestTurnsGoToClientsThatStillWait(t *testing.T) {
 // TestBusyNodeSharesItsHandshakes: no answer gets written, as if the node had no time for them.
 func TestBusyNodeSharesItsHandshakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := handshakesOf(t, Limits{HandshakeRateAll: 1 << 30})
+		h := turnsOf(Limits{HandshakeRateAll: 1 << 30})
 		var turns atomic.Int64
 		arrive := func(count int, source string, proto protocol) int {
 			before := turns.Load()
@@ -162,7 +157,7 @@ func TestBusyNodeSharesItsHandshakes(t *testing.T) {
 		}
 		turns.Store(0)
 		h.endTurn(protoGRPC)
-		if time.Sleep(longestTurnPause); turns.Load() != 1 {
+		if time.Sleep(handshakes.LongestPause); turns.Load() != 1 {
 			t.Errorf("one turn ended, and %d began", turns.Load())
 		}
 	})
@@ -176,7 +171,7 @@ func TestWaitingForClientsCostsNoTurn(t *testing.T) {
 	first := hello(t, agent)
 	for _, away := range []time.Duration{150 * time.Millisecond, handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
-			h := handshakesOf(t, Limits{})
+			h := turnsOf(Limits{})
 			cfg := serverConfig(node, h)
 			var running sync.WaitGroup
 			var waited atomic.Int64
