@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker/wire"
+	"github.com/hexrdev/hexrd/internal/duplex"
 )
 
 // attackAnswers: the value is masked where a service repeats it, also in pieces, and no session is set.
@@ -112,7 +112,7 @@ func attackHangUp(t *testing.T, s *stage) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: s.socket})
+	conn, err := s.dialBroker(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func attackHangUp(t *testing.T, s *stage) {
 	if line, err := body.ReadString('\n'); line != "Your key:\n" {
 		t.Fatalf("%q: %v", line, err)
 	}
-	_ = conn.CloseWrite()
+	_ = duplex.CloseWrite(conn)
 	if rest, err := io.ReadAll(body); len(rest) > 0 || err == nil {
 		t.Errorf("the answer goes on with %q, and ends with %v", rest, err)
 	}

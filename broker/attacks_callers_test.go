@@ -152,6 +152,10 @@ func attackBlock(t *testing.T, s *stage) {
 
 // attackCrowd: a user that opens connections without end gets maxConnections, and again some once it closes them.
 func attackCrowd(t *testing.T, s *stage) {
+	if s.overTLS {
+		crowdAsAgent(t, s)
+		return
+	}
 	crowded := *s
 	crowded.socket = s.startBroker(t, s.upstream)
 	base := crowded.startFront(t, agentPath, front.Config{})

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"testing"
 
@@ -75,7 +74,7 @@ func stallUpload(t *testing.T, s *stage, agent, placeholder string) io.Reader {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn, err := (&net.Dialer{}).DialContext(t.Context(), "unix", s.socket)
+	conn, err := s.dialBroker(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

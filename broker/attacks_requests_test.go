@@ -19,7 +19,7 @@ import (
 // attackHost: one name, that of the URL, is judged, dialled, verified and sent, whatever else the request says.
 func attackHost(t *testing.T, s *stage) {
 	direct := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", s.socket)
+		return s.dialBroker(ctx)
 	}}}
 	r := request(t, "GET", "http://broker/api.openai.com/v1/models", "")
 	r.Host = "api.other.com"

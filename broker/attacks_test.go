@@ -28,6 +28,8 @@ var attacks = map[string]func(*testing.T, *stage){
 	"other-ways":   attackOtherWays,
 	"block":        attackBlock,
 	"crowd":        attackCrowd,
+	"flood":        attackFlood,
+	"impostor":     attackImpostor,
 
 	"mint":           attackMint,
 	"token-endpoint": attackTokenEndpoint,
@@ -39,6 +41,12 @@ func TestAttacks(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	overBothProtocols(t, playAttacks)
+}
+
+func TestAttacksOverTLS(t *testing.T) {
+	testpace.Costly(t)
+	t.Parallel()
+	overBothProtocols(t, func(t *testing.T, s *stage) { playAttacks(t, s.onNetwork(t)) })
 }
 
 func playAttacks(t *testing.T, s *stage) {

@@ -1,13 +1,14 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
 	"sync"
 	"time"
 
-	"github.com/hexrdev/hexrd/broker/internal/relay"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -19,12 +20,14 @@ const (
 	withdrawnTime = 5 * time.Second
 	// backlogTime lets the broker accept the connections that the kernel has queued.
 	backlogTime = 200 * time.Millisecond
+	// reuseMargin is for a request that is on its way when its connection has been idle for the longest time.
+	reuseMargin = time.Second
 	drainPoll   = 10 * time.Millisecond
 )
 
 // Drain prepares for a restart. The broker serves as before, new requests too, until it is idle or a minute has passed. Drain then
-// calls withdraw, which should stop fronts from connecting without closing the listener, as removing a socket's file does. It returns
-// at most five seconds later, or as soon as ctx ends. The caller then ends the context of Serve.
+// calls withdraw, which should stop fronts from connecting, as removing a socket's file does, or closing the listener of ServeTLS.
+// It returns at most five seconds later, or as soon as ctx ends. The caller then ends the context of Serve.
 func (b *Broker) Drain(ctx context.Context, withdraw func()) {
 	b.draining.Store(true)
 	b.activity.awaitIdle(ctx, drainTime)
@@ -36,7 +39,14 @@ func (b *Broker) Drain(ctx context.Context, withdraw func()) {
 // activity tracks a broker's connections, including WebSockets and database sessions. Its zero value is ready to use.
 type activity struct {
 	mu        sync.Mutex
+	reuse     time.Duration          // how long fronts reuse an idle connection; 0: wire.LocalIdle
 	idleSince map[net.Conn]time.Time // zero while a connection is in use
+}
+
+func (a *activity) reusedFor(idle time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.reuse = idle
 }
 
 // note is an http.Server's ConnState. The listener reports the close of a hijacked connection, which the server does not.
@@ -62,7 +72,7 @@ func (a *activity) busy() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, since := range a.idleSince {
-		if since.IsZero() || time.Since(since) < 2*relay.FrontIdle {
+		if since.IsZero() || time.Since(since) < cmp.Or(a.reuse, wire.LocalIdle)+reuseMargin {
 			return true
 		}
 	}

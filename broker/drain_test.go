@@ -15,6 +15,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker/front"
 	"github.com/hexrdev/hexrd/broker/internal/relay"
+	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -77,8 +78,16 @@ func TestRestartLosesAndRepeatsNoRequest(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	s := newStage(t)
-	ctx, stop := context.WithCancel(t.Context())
 	_, drain := s.startRestartable(t)
+	payThroughRestarts(t, s, func() {
+		_ = os.Remove(s.socket) // as after the minute, since this broker is never idle
+		drain()
+		_, drain = s.startRestartable(t)
+	})
+}
+
+func payThroughRestarts(t *testing.T, s *stage, restart func()) {
+	ctx, stop := context.WithCancel(t.Context())
 	var callers sync.WaitGroup
 	var sent atomic.Int64
 	for range 4 {
@@ -98,9 +107,7 @@ func TestRestartLosesAndRepeatsNoRequest(t *testing.T) {
 	}
 	for range 3 {
 		awaitRequests()
-		_ = os.Remove(s.socket) // as after the minute, since this broker is never idle
-		drain()
-		_, drain = s.startRestartable(t)
+		restart()
 	}
 	awaitRequests()
 	stop()
@@ -112,7 +119,7 @@ func TestRestartLosesAndRepeatsNoRequest(t *testing.T) {
 
 func TestDrainWaitsAtMostAMinute(t *testing.T) {
 	for state, want := range map[http.ConnState]time.Duration{
-		http.StateClosed: 0, http.StateIdle: 2 * relay.FrontIdle, http.StateActive: time.Minute, http.StateHijacked: time.Minute,
+		http.StateClosed: 0, http.StateIdle: 2 * wire.LocalIdle, http.StateActive: time.Minute, http.StateHijacked: time.Minute,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, begin := New(Config{}), time.Now()

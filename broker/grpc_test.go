@@ -54,18 +54,23 @@ func (s *stage) serveGRPC(t *testing.T, answer func(grpc.ServerStream) error) ou
 	return upstream
 }
 
-// dialGRPC starts a broker and a front, and returns a real client that uses the front as its proxy. The front has a sandbox's
-// tunnels, which check addresses.
+// dialGRPC starts a broker and a front, and returns a real client that uses the front as its proxy.
 func (s *stage) dialGRPC(t *testing.T, upstream outbound.Upstream, options ...grpc.DialOption) *grpc.ClientConn {
+	t.Helper()
+	own := *s
+	own.socket = s.startBroker(t, upstream)
+	return own.dialGRPCFront(t, upstream, options...)
+}
+
+// dialGRPCFront uses the stage's broker. Its front has a sandbox's tunnels, which check addresses.
+func (s *stage) dialGRPCFront(t *testing.T, upstream outbound.Upstream, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{grpcHost}, Upstream: upstream, Sandbox: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	tunnels.Reaches = func(service string) bool { return service == grpcHost }
-	own := *s
-	own.socket = s.startBroker(t, upstream)
-	front := strings.TrimPrefix(own.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels}), "http://")
+	front := strings.TrimPrefix(s.startFront(t, agentPath, front.Config{Key: "KEY", Tunnels: tunnels}), "http://")
 	connect := func(ctx context.Context, to string) (net.Conn, error) {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", front)
 		if err != nil {
@@ -102,6 +107,11 @@ func invoke(t *testing.T, conn *grpc.ClientConn, method, key string, options ...
 func TestGRPCConversation(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
+	t.Run("socket", func(t *testing.T) { converse(t, s) })
+	t.Run("tls", func(t *testing.T) { converse(t, s.onNetwork(t)) })
+}
+
+func converse(t *testing.T, s *stage) {
 	farewell := strings.Repeat("bye.", 1500)
 	conn := s.dialGRPC(t, s.serveGRPC(t, func(stream grpc.ServerStream) error {
 		var said wrapperspb.StringValue

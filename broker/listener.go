@@ -10,7 +10,6 @@ import (
 
 	"github.com/hexrdev/hexrd/broker/internal/failurelog"
 	"github.com/hexrdev/hexrd/broker/internal/relay"
-	"github.com/hexrdev/hexrd/broker/wire"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -59,7 +58,7 @@ func (l *agentListener) refuseSurplus(next http.Handler) http.Handler {
 		conn := r.Context().Value(relay.ConnKey{}).(*agentConn)
 		if conn.surplus && l.count(conn.user, 0) > maxConnections && r.RequestURI != "/" {
 			l.log.Refused(errCrowded)
-			wire.WriteError(w, errCrowded)
+			refuse(w, r, errCrowded)
 			return
 		}
 		next.ServeHTTP(w, r)

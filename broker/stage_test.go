@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"io"
@@ -16,7 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker/front"
@@ -61,7 +64,8 @@ type stage struct {
 	*testcluster.Cluster
 	services *services
 	upstream outbound.Upstream
-	socket   string // of the broker
+	overTLS  bool   // brokers listen on the network
+	socket   string // of the broker; over TLS, its HOST:PORT
 	base     string // of URLs at the front
 }
 
@@ -92,7 +96,10 @@ func (s *stage) put(t *testing.T, path, value string, b *hexrv1.Binding) {
 // startBroker returns its socket.
 func (s *stage) startBroker(t *testing.T, u outbound.Upstream) string {
 	t.Helper()
-	b := New(Config{Vault: s.In(t).Client(brokerPath), ID: "spiffe://hexr.cloud" + brokerPath, Upstream: u, CheckEvery: 20 * time.Millisecond})
+	b := s.newBroker(t, u)
+	if s.overTLS {
+		return serveUntilEnd(t, "tcp", "127.0.0.1:0", s.serveTLS(b))
+	}
 	dir, err := os.MkdirTemp("", "hx") // short, as names of sockets have to be
 	if err != nil {
 		t.Fatal(err)
@@ -101,10 +108,48 @@ func (s *stage) startBroker(t *testing.T, u outbound.Upstream) string {
 	return serveUntilEnd(t, "unix", filepath.Join(dir, "s"), b.Serve)
 }
 
+func (s *stage) newBroker(t *testing.T, u outbound.Upstream) *Broker {
+	return New(Config{Vault: s.In(t).Client(brokerPath), ID: "spiffe://hexr.cloud" + brokerPath, Upstream: u, CheckEvery: 20 * time.Millisecond})
+}
+
+// onNetwork returns the stage with a new broker that listens with TLS, and a front for it.
+func (s stage) onNetwork(t *testing.T) *stage {
+	t.Helper()
+	s.overTLS = true
+	s.socket = s.startBroker(t, s.upstream)
+	s.base = s.startFront(t, agentPath, front.Config{Key: "KEY"}) + "/KEY"
+	return &s
+}
+
+func (s *stage) serveTLS(b *Broker) func(context.Context, net.Listener) error {
+	svid := s.SVID(brokerPath, time.Hour)
+	return func(ctx context.Context, l net.Listener) error {
+		return b.ServeTLS(ctx, l, func() (*x509svid.SVID, error) { return svid, nil })
+	}
+}
+
+func (s *stage) remote() *front.Remote {
+	bundle := x509bundle.FromX509Authorities(testcluster.Domain, []*x509.Certificate{s.Root().Leaf})
+	return &front.Remote{
+		Address: s.socket, ID: spiffeid.RequireFromPath(testcluster.Domain, brokerPath),
+		Bundle: func() (*x509bundle.Bundle, error) { return bundle, nil },
+	}
+}
+
+// dialBroker connects without a front.
+func (s *stage) dialBroker(ctx context.Context) (net.Conn, error) {
+	if s.overTLS {
+		return (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", s.socket)
+	}
+	return (&net.Dialer{}).DialContext(ctx, "unix", s.socket)
+}
+
 // startFront returns the address of its URLs.
 func (s *stage) startFront(t *testing.T, agent string, c front.Config) string {
 	t.Helper()
-	c.Dial = func(ctx context.Context) (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "unix", s.socket) }
+	if c.Dial = s.dialBroker; s.overTLS {
+		c.Remote = s.remote()
+	}
 	c.Token = func(_ context.Context, audience string) (string, error) { return s.token(agent, audience) }
 	return "http://" + serveUntilEnd(t, "tcp", "127.0.0.1:0", front.New(c).Serve)
 }

@@ -30,6 +30,8 @@ type Config struct {
 	Dial func(context.Context) (net.Conn, error)
 	// Broker is its SPIFFE ID; empty: it says so itself, and must have a broker's or a login's form.
 	Broker string
+	// Remote, if set, replaces Dial and Broker.
+	Remote *Remote
 	// Token fetches a JWT-SVID of the agent for an audience.
 	Token func(ctx context.Context, audience string) (string, error)
 	// Key is the first segment of all URLs, and the password of the proxy. It keeps out other programs that can reach the front's
@@ -47,7 +49,7 @@ type Config struct {
 	// searches all of the agent's scopes.
 	Scope func(path string) string
 	// Roles are the program's other identities, by tag. A request whose placeholder ends in ~~TAG uses that entry's Dial, Broker,
-	// Token, Allow and Scope.
+	// Remote, Token, Allow and Scope.
 	Roles map[string]Config
 	// Postgres, if set, is a loopback listener for PostgreSQL clients. Their password is Key, a dot and a placeholder. Serve closes it.
 	Postgres net.Listener
@@ -74,6 +76,7 @@ type Front struct {
 	cfg     Config
 	id      string // random
 	broker  *http.Transport
+	remote  *remoteDialer // nil for a broker on this machine
 	token   *agentToken
 	bodies  *replay.Budget          // shared with the roles
 	running atomic.Int64            // requests
@@ -87,8 +90,12 @@ type Front struct {
 // New makes a front. Serve runs it.
 func New(c Config) *Front {
 	f := &Front{cfg: c, id: rand.Text(), bodies: &replay.Budget{}}
-	f.broker = &http.Transport{DialContext: relay.KeepingEarlyAnswers(f.dial), MaxIdleConnsPerHost: 64, IdleConnTimeout: relay.FrontIdle, DisableCompression: true}
+	f.broker = &http.Transport{DialContext: relay.KeepingEarlyAnswers(f.dial), MaxIdleConnsPerHost: 64, IdleConnTimeout: wire.LocalIdle, DisableCompression: true}
 	f.broker.ReadBufferSize = relay.MaxHeader // it must hold a response's trailers, which carry the details of a gRPC error
+	if c.Remote != nil {
+		f.remote = &remoteDialer{Remote: *c.Remote, lookup: net.DefaultResolver.LookupHost}
+		f.cfg.Dial, f.cfg.Broker, f.broker.IdleConnTimeout = f.remote.dial, c.Remote.ID.String(), wire.RemoteIdle
+	}
 	f.token = newAgentToken(f.fetchToken)
 	f.challenges.pending = map[string]*challenge{}
 	f.failures = &failures{report: c.Failed, log: c.Refusals, reported: map[string][]reportedLine{}}

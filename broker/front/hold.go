@@ -2,9 +2,12 @@ package front
 
 import (
 	"context"
+	"errors"
 	"net"
+	"net/http"
 	"time"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -31,8 +34,27 @@ func (f *Front) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		if err == nil {
 			return conn, nil
 		}
-		if !held || !sleep.For(hold, redialPause) {
-			return nil, errNoBroker
+		if !errors.As(err, new(*client.Error)) {
+			err = errNoBroker
+		}
+		if !held || !errors.Is(err, client.ErrUnavailable) || !sleep.For(hold, redialPause) { // the wrong server is reported at once
+			return nil, dialError{err}
 		}
 	}
+}
+
+// dialError marks a failure before any byte of the request was sent.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// roundTrip is the only way to the broker.
+func (f *Front) roundTrip(r *http.Request) (*http.Response, error) {
+	if f.remote != nil { // net/http pools connections by the URL's host
+		to := *r.URL
+		to.Host = f.remote.pool()
+		r = r.WithContext(r.Context())
+		r.URL = &to
+	}
+	return f.broker.RoundTrip(r)
 }

@@ -122,7 +122,7 @@ func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
 		sender, ok = p.front, true
 	}
 	if ok {
-		if resp, err := sender.(*Front).broker.RoundTrip(r); err == nil {
+		if resp, err := sender.(*Front).roundTrip(r); err == nil {
 			_ = resp.Body.Close()
 		}
 	}

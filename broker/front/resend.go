@@ -35,8 +35,8 @@ func (f *Front) sendWithRetry(r *http.Request, e wire.Envelope) (resp *http.Resp
 		if r.Body == nil { // net/http repeats a GET whose connection breaks, unless it has a body
 			r.Body, r.TransferEncoding = io.NopCloser(bytes.NewReader(nil)), []string{"identity"}
 		}
-		resp, err := f.broker.RoundTrip(r)
-		if err != nil && !errors.Is(err, errNoBroker) { // only a failed dial proves that nothing was sent
+		resp, err := f.roundTrip(r)
+		if err != nil && !errors.As(err, new(dialError)) { // only a failed dial proves that nothing was sent
 			return nil, wire.ErrBrokerLost
 		}
 		return resp, err

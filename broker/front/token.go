@@ -48,7 +48,7 @@ func (f *Front) ask(ctx context.Context, method, token string, answer *wire.Hell
 		return err
 	}
 	wire.Envelope{Token: token, Front: f.id}.AddTo(r)
-	resp, err := f.broker.RoundTrip(r)
+	resp, err := f.roundTrip(r)
 	if err != nil {
 		return errNoBroker
 	}
@@ -74,7 +74,9 @@ func (f *Front) renewToken(ctx context.Context) {
 			continue
 		}
 		if token, err := f.token.get(ctx); err == nil {
-			_ = f.ask(ctx, http.MethodPost, token, &wire.Hello{})
+			attempt, cancel := context.WithTimeout(ctx, HoldTime) // a network may drop a connection silently
+			_ = f.ask(attempt, http.MethodPost, token, &wire.Hello{})
+			cancel()
 		}
 	}
 }

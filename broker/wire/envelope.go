@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 // AgentHeader carries an envelope: the token as its first value, and the rest as a query in its second. The broker removes
@@ -40,3 +41,7 @@ type Hello struct {
 	ID       string `json:"id"`
 	Draining bool   `json:"draining,omitempty"` // the next broker may take the socket over
 }
+
+// A front reuses an idle connection to its broker for this long, and a broker that drains waits that out. Over a network, a new
+// connection costs two more round trips.
+const LocalIdle, RemoteIdle = time.Second, 15 * time.Second

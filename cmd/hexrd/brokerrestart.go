@@ -50,7 +50,7 @@ func (s brokerSocket) Close() error {
 // It takes the path over from a broker that drains.
 func listenForAgents(ctx context.Context, path string) (brokerSocket, error) {
 	if !strings.Contains(path, "/") {
-		return brokerSocket{}, exit.Usagef("--listen: use the path of a unix socket; host:port requires --agent")
+		return brokerSocket{}, exit.Usagef("--listen: use the path of a unix socket; for agents on other machines, use --listen-tls")
 	}
 	if brokerDrains(ctx, path) {
 		_ = os.Remove(path) // Listen reports what is left

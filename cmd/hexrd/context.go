@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 func newContextCommand() *cobra.Command {
@@ -68,7 +69,7 @@ leave out, and has one identity for each class. To sign in instead, use 'hexrd l
 				if err := holdIdentities(c, cfg.Flags, dirs); err != nil {
 					return exit.WrongUsage(err)
 				}
-				return setCluster(c, cfg.Flags)
+				return cmp.Or(setCluster(c, cfg.Flags), setBroker(c, cmd))
 			})
 			if err != nil {
 				return err
@@ -82,6 +83,7 @@ leave out, and has one identity for each class. To sign in instead, use 'hexrd l
 	}
 	cmd.Flags().StringVar(&from, "from", "", "directory of 'hexrd cert init': use its nodes, its CA and its operator")
 	cmd.Flags().StringArrayVar(&dirs, "identity", nil, "certificate directory from 'hexrd cert issue'; can be repeated")
+	addBrokerFlag(cmd)
 	return cmd
 }
 
@@ -144,16 +146,31 @@ func setCluster(c *contexts.Context, flags client.Config) error {
 	return exit.WrongUsage(err)
 }
 
+func addBrokerFlag(cmd *cobra.Command) {
+	cmd.Flags().String("broker", "", "tls://HOST:PORT of the broker that 'hexrd run' uses in this context; an empty value removes it")
+}
+
+// setBroker applies --broker.
+func setBroker(c *contexts.Context, cmd *cobra.Command) (err error) {
+	if flag := cmd.Flag("broker"); flag.Changed {
+		if c.Broker = flag.Value.String(); c.Broker != "" {
+			_, _, err = program.ParseRemote(c.Broker)
+		}
+	}
+	return err
+}
+
 // contextView is a context without its tokens.
 type contextView struct {
 	Name    string   `json:"name"`
 	Addrs   []string `json:"addresses"`
+	Broker  string   `json:"broker,omitempty"`
 	Person  string   `json:"person"`
 	Classes []string `json:"classes"`
 }
 
 func viewOfContext(c contexts.Context) contextView {
-	v := contextView{Name: c.Name, Addrs: c.Addrs, Classes: []string{}}
+	v := contextView{Name: c.Name, Addrs: c.Addrs, Broker: c.Broker, Classes: []string{}}
 	for _, id := range c.Identities() {
 		v.Classes = append(v.Classes, id.Class)
 	}

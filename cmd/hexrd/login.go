@@ -33,6 +33,7 @@ If the browser runs on another machine, paste the URL that it is redirected to.`
 	}
 	cmd.Flags().StringVar(&l.provider, "provider", "", "name of the provider, if the cluster has several")
 	cmd.Flags().BoolVar(&l.noBrowser, "no-browser", false, "only print the sign-in page's URL")
+	addBrokerFlag(cmd)
 	return cmd
 }
 
@@ -57,7 +58,7 @@ func (l *browserLogin) run(cmd *cobra.Command, args []string) error {
 	if err != nil && !errors.Is(err, contexts.ErrUnknown) {
 		return err
 	}
-	if err := setCluster(&c, cfg.Flags); err != nil {
+	if err := cmp.Or(setCluster(&c, cfg.Flags), setBroker(&c, cmd)); err != nil {
 		return err
 	}
 	cluster := c.Client(cfg.Flags, contexts.Identity{})
@@ -76,7 +77,7 @@ func (l *browserLogin) run(cmd *cobra.Command, args []string) error {
 		if c.SignIn != nil {
 			ended.Session = signIn.Replace(c.SignIn.Session)
 		}
-		err := setCluster(c, cfg.Flags)
+		err := cmp.Or(setCluster(c, cfg.Flags), setBroker(c, cmd))
 		c.SignIn, c.Members = signIn, members
 		return err
 	})

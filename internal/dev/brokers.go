@@ -81,7 +81,7 @@ func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, er
 
 // env returns the broker's flags as variables. If a run's program started this cluster, it drops the CAs that the run has set.
 func (r brokerRequest) env() []string {
-	env := append(r.Proxy.BrokerEnv(), "HEXRD_LAPTOP=true", "HEXRD_LAPTOP_CAS="+string(r.CAs))
+	env := append(r.Proxy.BrokerEnv(), "HEXRD_LISTEN_TLS=", "HEXRD_LAPTOP=true", "HEXRD_LAPTOP_CAS="+string(r.CAs))
 	if _, inRun := os.LookupEnv(trust.ShellEnv); inRun {
 		env = append(env, "SSL_CERT_FILE=", "SSL_CERT_DIR=")
 	}

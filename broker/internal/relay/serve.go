@@ -14,10 +14,8 @@ const (
 	// MaxHeader is in bytes. Nodes charge the broker for the size of an invalid request. Even if a user sends one on each of
 	// their connections, the total must stay well within the broker's rate.
 	MaxHeader = 16 << 10
-	// A front reuses a connection to its broker for FrontIdle, and one to a host that needs no secret for
-	// UpstreamIdle. Both end before the other side would close them. A broker that drains waits out FrontIdle.
+	// A front reuses a connection to a host that needs no secret for UpstreamIdle. That ends before the host would close it.
 	serverIdle   = 3 * time.Minute
-	FrontIdle    = time.Second
 	UpstreamIdle = 30 * time.Second
 	// ShutdownTime is how long running requests have to finish once a server's context has ended.
 	ShutdownTime = 5 * time.Second

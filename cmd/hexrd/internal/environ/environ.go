@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// BrokerEnv names the broker's socket.
+// BrokerEnv names the broker's socket, or its tls://HOST:PORT.
 const BrokerEnv = "HEXR_BROKER"
 
 // IsOwn reports whether a variable tells hexrd's clients where their cluster and identity are.

@@ -117,6 +117,12 @@ func (cfg Config) ProgramFlags(ctx context.Context) (client.Config, error) {
 	return withReachableAddrs(ctx, in.Cluster(cfg.Flags)), nil
 }
 
+// ContextBroker returns the broker that the chosen context has saved, or "".
+func (cfg Config) ContextBroker() (string, error) {
+	in, _, err := cfg.chosenContext()
+	return in.Broker, err
+}
+
 // withReachableAddrs adds the members to the addresses if none of those accepts a connection, since a program gets only HEXR_ADDR.
 // Otherwise it leaves them out: they may be firewalled.
 func withReachableAddrs(ctx context.Context, flags client.Config) client.Config {

@@ -34,6 +34,7 @@ type Context struct {
 	Members     []string   `json:"members,omitempty"` // their own addresses, as of the last login; for when Addrs fail
 	Bundle      string     `json:"bundle,omitempty"`  // a file; a Workload API needs none
 	TrustDomain string     `json:"trust_domain,omitempty"`
+	Broker      string     `json:"broker,omitempty"`     // tls://HOST:PORT
 	Held        []Identity `json:"identities,omitempty"` // those that need no sign-in
 	SignIn      *SignIn    `json:"sign_in,omitempty"`
 

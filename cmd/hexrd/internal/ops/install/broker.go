@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -24,8 +25,10 @@ func (p *plan) renewsBroker(dir string) bool {
 // withOwnSocket adds --listen to the command of a further broker, which can't write to the directory of the default socket.
 func (p *plan) withOwnSocket(name string, command []string) []string {
 	unit := p.unitOf(name)
-	chosen, _ := p.variable(unit, "HEXRD_LISTEN")
-	if kindOf(command) != "broker" || chosen != "" || flagValue(command, "--listen") != "" || p.allows(unit, "/run/hexrd-broker") {
+	listen, _ := p.variable(unit, "HEXRD_LISTEN")
+	listenTLS, _ := p.variable(unit, "HEXRD_LISTEN_TLS")
+	chosen := cmp.Or(listen, listenTLS, flagValue(command, "--listen"), flagValue(command, "--listen-tls"))
+	if kindOf(command) != "broker" || chosen != "" || p.allows(unit, "/run/hexrd-broker") {
 		return command
 	}
 	socket := "/run/hexrd-" + name + "/broker.sock"

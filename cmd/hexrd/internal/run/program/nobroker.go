@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
-const needBroker = "set " + environ.BrokerEnv + " to the socket of a broker on this machine, which runs with an identity of its own (see `hexrd broker --help`)"
+const needBroker = "set " + environ.BrokerEnv + " to a broker's tls://HOST:PORT, or to its socket on this machine (see `hexrd broker --help`)"
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
@@ -37,6 +37,6 @@ func (r *role) offerReadable(ctx context.Context, path string) string {
 	if r.identify(ctx) != nil {
 		return ""
 	}
-	return fmt.Sprintf(". Where no broker can run, as on a hosted CI runner, a provisioner can store a separate key that this program can read: "+
+	return fmt.Sprintf(". Where no broker can be reached, a provisioner can store a separate key that this program can read: "+
 		"`hexrd put %s --scope spiffe://%s%s --broker none`", shell.Word(path), r.id.TrustDomain, r.id.Path)
 }

@@ -16,7 +16,7 @@ import (
 
 // role is an identity under which the program uses secrets.
 type role struct {
-	id      hexrv1.ID   // after identity rules; set only in the dev cluster, or if the process may have several roles
+	id      hexrv1.ID   // after identity rules; set only in the dev cluster, for a remote broker, or if the process may have several roles
 	svid    spiffeid.ID // zero for the first role
 	client  *client.Client
 	token   func(ctx context.Context, audience string) (string, error)
