@@ -1,0 +1,18 @@
+TEAM := $(TOOLS)/team
+TEAM_PYTEST = PATH=$(TOOLS):$(POSTGRES)/server/bin:$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness $(BOUND) \
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) $(TEAM)/bin/python $(PYTEST) -q
+
+SLOW += test-team
+.PHONY: test-team
+test-team: build $(TEAM)/installed $(POSTGRES)/installed $(OIDC_SERVER)/installed ## Run a CI job with hidden keys, through a broker in another network namespace
+	$(TEAM_PYTEST) test/team
+
+.PHONY: bench-team
+bench-team: build $(TEAM)/installed $(OIDC_SERVER)/installed ## Compare a local broker with one that is 20 ms away
+	$(TEAM_PYTEST) -s test/team/bench.py
+
+$(TEAM)/installed: test/team.mk
+	$(PYTHON) -m venv --clear $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check --no-compile 'pytest>=8,<10' \
+		openai==3.77.0 datadog-api-client==2.62.0
+	touch $@

@@ -1,0 +1,121 @@
+"""Two networks with one cable between them. The company's has everything, and the runner's has only a CI job."""
+
+import json
+import re
+import secrets
+from collections.abc import Iterator
+from pathlib import Path
+from shlex import quote
+from urllib.parse import urlencode
+
+from nodes import start_nodes
+from shell import Shell, until
+
+COMPANY, RUNNER = "10.77.0.1", "10.77.0.2"
+BROKER = "tls://broker.acme.test:7444"
+KEYS = {
+    "OPENAI_API_KEY": "sk-proj-" + secrets.token_hex(24),
+    "DD_API_KEY": secrets.token_hex(16),
+    "DD_APP_KEY": secrets.token_hex(20),
+    "DATABASE_URL": secrets.token_hex(16),  # its password
+}
+PIPELINE = {
+    "sub": "project_path:acme/shop:ref_type:branch:ref:main",
+    "namespace_id": "72",
+    "project_id": "20",
+    "job_project_id": "20",
+    "pipeline_source": "push",
+    "ref": "main",
+    "ref_path": "refs/heads/main",
+    "ref_protected": "true",
+}
+
+
+def connect_runner(sh: Shell) -> None:
+    """Starts the process that keeps the runner's namespaces. Its hosts file has the broker's name, and one more."""
+    (sh.directory / "runner/tmp").mkdir(parents=True)
+    (sh.directory / "hosts").write_text(f"127.0.0.1 localhost\n{COMPANY} broker.acme.test other.acme.test\n")
+    sh.start("runner", "unshare --net --mount sh -c 'mount --bind hosts /etc/hosts && echo ready && exec cat'")
+    sh.expect("runner", "ready")
+    pid = sh.running["runner"].pid
+    sh(f"ip link add name company type veth peer name runner netns {pid}")
+    sh(f"ip address add {COMPANY}/24 dev company && ip link set company up")
+    sh(f"nsenter -t {pid} --net sh -ec 'ip address add {RUNNER}/24 dev runner; ip link set runner up; ip link set lo up'")
+
+
+def start_company(sh: Shell) -> None:
+    """The services listen on the company's loopback, so the runner cannot reach them."""
+    sh.env |= {node: sh.env[node].replace("127.0.0.1", COMPANY) for node in ("N1", "N2", "N3")}
+    (sh.directory / "keys.json").write_text(json.dumps(KEYS))
+    sh(
+        "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test"
+        " -addext subjectAltName=IP:127.0.0.1,DNS:api.openai.com,DNS:api.datadoghq.com,DNS:db.acme.test"
+    )
+    sh.start("issuer", 'node "$HERE/../login/issuer.cjs" ${CI#*:}')
+    sh.start("services", 'node "$HERE/services.cjs" ${SERVICES#*:}')
+    start_nodes(sh, broker="/hexr/broker/acme/broker.acme.test", sidecar="/hexr/broker/acme/shop", audit="/hexr/auditor/ben")
+    sh.expect("services", "listening")
+    routes = "api.openai.com:443=$SERVICES,api.datadoghq.com:443=$SERVICES,db.acme.test:5432=$DB"
+    sh.env["UPSTREAM"] = sh(f"echo --connect-to {routes} --upstream-ca tls.pem --private 127.0.0.1/32").strip()
+    start_broker(sh, "broker", "$BROKER", "--listen-tls :7444")
+
+
+def start_broker(sh: Shell, name: str, identity: str, listen: str) -> None:
+    sh.start(name, f"hexrd {identity} broker {listen} $UPSTREAM")
+    until(name, lambda: sh.attempt(f"hexrd broker --check {listen}").returncode == 0 or sh.running[name].poll() is not None)
+    assert sh.running[name].poll() is None, sh.log(name)
+
+
+def admit_pipeline(sh: Shell) -> None:
+    """Gives the runner what a GitLab job has: its token, the cluster's CA and a repository."""
+    sh.wait_for("curl -sf --cacert tls.pem https://$CI/jwks > jwks.json")
+    sh("hexrd oidc add gl --kind gitlab --owner-id 72 --issuer https://$CI --jwks jwks.json --config n1/hexrd.yaml")
+    sh("hexrd $ANN identity add 'spiffe://test.example/oidc/gl/20/protected/*' --tenant acme --agent shop")
+    renew_token(sh)
+    sh("cp ca.pem runner/")
+
+
+def renew_token(sh: Shell) -> None:
+    query = urlencode({"audience": "hexrd://test.example", "claims": json.dumps(PIPELINE)})
+    issued = sh(f"curl -sf --cacert tls.pem -H 'Authorization: Bearer job' \"https://$CI/job?{query}\"")
+    (sh.directory / "runner/token").write_text(json.loads(issued)["value"])
+
+
+def put(sh: Shell, name: str, binding: str) -> None:
+    sh(f"printf %s {KEYS[name]} | hexrd $OPS put {name} --agent acme/shop --broker {binding}")
+
+
+def on_runner(sh: Shell, script: str) -> str:
+    """Returns the command line that runs a script in the job, with an environment and a home of its own."""
+    home = sh.directory / "runner"
+    return (
+        f"nsenter -t {sh.running['runner'].pid} --net --mount --wd={home} env -i PATH=$PATH HOME={home} TMPDIR={home}/tmp"
+        f" PYTHON=$PYTHON HERE=$HERE PYTHONDONTWRITEBYTECODE=1 DD_INSTRUMENTATION_TELEMETRY_ENABLED=false HEXR_ADDR=$HEXR_ADDR"
+        f" HEXR_CA_FILE={home}/ca.pem HEXR_OIDC_TOKEN_FILE={home}/token HEXR_BROKER={BROKER} sh -ec {quote(script)}"
+    )
+
+
+def runner_processes(sh: Shell) -> list[Path]:
+    network = Path(f"/proc/{sh.running['runner'].pid}/ns/net").readlink()
+
+    def is_inside(process: Path) -> bool:
+        try:
+            return (process / "ns/net").readlink() == network
+        except OSError:  # it has exited, or is somebody else's
+            return False
+
+    return [process for process in Path("/proc").glob("[0-9]*") if is_inside(process)]
+
+
+def memory_of(process: Path) -> Iterator[bytes]:
+    with (process / "mem").open("rb", buffering=0) as memory:
+        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", (process / "maps").read_text()):
+            memory.seek(int(start, 16))
+            yield memory.read(int(end, 16) - int(start, 16))
+
+
+def keys_on_runner(sh: Shell) -> set[str]:
+    """Searches the job's files, and the writable memory of each of its processes."""
+    places = [iter([file.read_bytes()]) for file in (sh.directory / "runner").rglob("*") if file.is_file()]
+    places += [memory_of(process) for process in runner_processes(sh)]
+    return {name for place in places for data in place for name, key in KEYS.items() if key.encode() in data}
