@@ -31,6 +31,12 @@ var attacks = map[string]func(*testing.T, *stage){
 	"flood":        attackFlood,
 	"impostor":     attackImpostor,
 
+	"second-key":    attackSecondKey,
+	"second-place":  attackSecondPlace,
+	"second-echo":   attackSecondEcho,
+	"second-url":    attackSecondURL,
+	"second-stream": attackSecondStream,
+
 	"mint":           attackMint,
 	"token-endpoint": attackTokenEndpoint,
 	"refresh-race":   attackRefreshRace,
