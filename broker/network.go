@@ -30,6 +30,12 @@ const (
 var errAgentCrowded = &client.Error{Code: codes.ResourceExhausted, Reason: "TOO_MANY_IN_FLIGHT",
 	Message: fmt.Sprintf("the broker allows each agent's SPIFFE ID %d connections: wait for some requests to finish, or run another broker", maxConnections)}
 
+// These only go to the log.
+var (
+	errStrangers     = wire.Unavailable("TOO_MANY_STRANGERS", "the broker closed a connection without a valid token to make room: limit who can reach its port")
+	errNoCertificate = wire.Unavailable("NO_IDENTITY", "the broker cannot load its own certificate")
+)
+
 // ServeTLS is Serve for a TCP listener that strangers can reach. svid returns the broker's current certificate. To withdraw during
 // Drain, close l: the connections that the kernel has queued have had no handshake, so no front has sent a request on them.
 func (b *Broker) ServeTLS(ctx context.Context, l net.Listener, svid func() (*x509svid.SVID, error)) error {
@@ -75,6 +81,7 @@ func (l *networkListener) Accept() (net.Conn, error) {
 	c.leaveUnproven = l.unproven.Begin(source, func() {
 		cancel()
 		_ = raw.Close()
+		l.broker.log.Refused(errStrangers)
 	})
 	return c, nil
 }
@@ -95,8 +102,6 @@ func (l *networkListener) certificateFor(ctx context.Context, source string) (*t
 	}
 	return own, nil
 }
-
-var errNoCertificate = wire.Unavailable("NO_IDENTITY", "the broker cannot load its own certificate")
 
 func (l *networkListener) Close() error {
 	l.closing.Do(func() { close(l.closed) })

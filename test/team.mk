@@ -1,6 +1,6 @@
 TEAM := $(TOOLS)/team
 TEAM_PYTEST = PATH=$(TOOLS):$(POSTGRES)/server/bin:$$PATH NODE_PATH=$(OIDC_SERVER)/node_modules PYTHONPATH=$(CURDIR)/test/harness $(BOUND) \
-	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) $(TEAM)/bin/python $(PYTEST) -q
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps) --pid --mount-proc --kill-child) $(TEAM)/bin/python $(PYTEST) -q
 
 SLOW += test-team
 .PHONY: test-team

@@ -25,7 +25,7 @@ jobs:
           - test-python-long test-frameworks test-python-hosts test-readme
           - test-clients test-hooks test-hide test-http2 test-presets test-rotation
           - test-agents test-sandbox-agents test-sandbox-programs
-          - test-newest-python test-sandbox test-login test-postgres
+          - test-newest-python test-sandbox test-login test-postgres test-team
           - test-spire test-keycloak test-vault
     steps:
       - uses: actions/checkout@v5

@@ -32,10 +32,11 @@ PIPELINE = {
 
 
 def connect_runner(sh: Shell) -> None:
-    """Starts the process that keeps the runner's namespaces. Its hosts file has the broker's name, and one more."""
-    (sh.directory / "runner/tmp").mkdir(parents=True)
-    (sh.directory / "hosts").write_text(f"127.0.0.1 localhost\n{COMPANY} broker.acme.test other.acme.test\n")
-    sh.start("runner", "unshare --net --mount sh -c 'mount --bind hosts /etc/hosts && echo ready && exec cat'")
+    """Starts the process that keeps the runner's namespaces. Whatever hexrd writes there ends up below runner/."""
+    sh("mkdir -p runner/tmp runner/lib runner/shm")
+    (sh.directory / "hosts").write_text(f"127.0.0.1 localhost\n{COMPANY} broker.acme.test other.acme.test api.datadoghq.com\n")
+    mounts = "mount --bind hosts /etc/hosts; mount --bind runner/lib /var/lib; mount --bind runner/shm /dev/shm"
+    sh.start("runner", f"unshare --net --mount sh -ec '{mounts}; echo ready; exec cat'")
     sh.expect("runner", "ready")
     pid = sh.running["runner"].pid
     sh(f"ip link add name company type veth peer name runner netns {pid}")
@@ -44,8 +45,7 @@ def connect_runner(sh: Shell) -> None:
 
 
 def start_company(sh: Shell) -> None:
-    """The services listen on the company's loopback, so the runner cannot reach them."""
-    sh.env |= {node: sh.env[node].replace("127.0.0.1", COMPANY) for node in ("N1", "N2", "N3")}
+    """Datadog's client connects before the hook takes over, so the runner can reach port 443, as it could on the internet."""
     (sh.directory / "keys.json").write_text(json.dumps(KEYS))
     sh(
         "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test"
@@ -54,7 +54,10 @@ def start_company(sh: Shell) -> None:
     sh.start("issuer", 'node "$HERE/../login/issuer.cjs" ${CI#*:}')
     sh.start("services", 'node "$HERE/services.cjs" ${SERVICES#*:}')
     start_nodes(sh, broker="/hexr/broker/acme/broker.acme.test", sidecar="/hexr/broker/acme/shop", audit="/hexr/auditor/ben")
-    sh.expect("services", "listening")
+    sh.start("balancer", f'node "$HERE/relay.cjs" {COMPANY}:7443 $N1 0')
+    sh.start("internet", f'node "$HERE/relay.cjs" {COMPANY}:443 $SERVICES 0')
+    for name in ("services", "balancer", "internet"):
+        sh.expect(name, "listening")
     routes = "api.openai.com:443=$SERVICES,api.datadoghq.com:443=$SERVICES,db.acme.test:5432=$DB"
     sh.env["UPSTREAM"] = sh(f"echo --connect-to {routes} --upstream-ca tls.pem --private 127.0.0.1/32").strip()
     start_broker(sh, "broker", "$BROKER", "--listen-tls :7444")
@@ -90,7 +93,7 @@ def on_runner(sh: Shell, script: str) -> str:
     home = sh.directory / "runner"
     return (
         f"nsenter -t {sh.running['runner'].pid} --net --mount --wd={home} env -i PATH=$PATH HOME={home} TMPDIR={home}/tmp"
-        f" PYTHON=$PYTHON HERE=$HERE PYTHONDONTWRITEBYTECODE=1 DD_INSTRUMENTATION_TELEMETRY_ENABLED=false HEXR_ADDR=$HEXR_ADDR"
+        f" PYTHON=$PYTHON HERE=$HERE PYTHONDONTWRITEBYTECODE=1 DD_INSTRUMENTATION_TELEMETRY_ENABLED=false HEXR_ADDR={COMPANY}:7443"
         f" HEXR_CA_FILE={home}/ca.pem HEXR_OIDC_TOKEN_FILE={home}/token HEXR_BROKER={BROKER} sh -ec {quote(script)}"
     )
 

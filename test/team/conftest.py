@@ -2,9 +2,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from company import admit_pipeline, connect_runner, put, renew_token, start_company
+from company import admit_pipeline, connect_runner, put, renew_token, runner_processes, start_company
 from nodes import temporary_shell
-from shell import Shell
+from shell import Shell, until
 
 
 @pytest.fixture(scope="session")
@@ -19,5 +19,6 @@ def company() -> Iterator[Shell]:
 
 @pytest.fixture
 def sh(company: Shell) -> Shell:
+    until("the end of the previous job", lambda: len(runner_processes(company)) == 1)
     renew_token(company)
     return company

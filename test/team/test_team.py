@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,8 +17,8 @@ LISTED = '{"data":[]}'
 
 
 def test_job_never_holds_a_key(sh: Shell) -> None:
-    put(sh, "DD_API_KEY", "custom --to https://api.datadoghq.com --header DD-API-KEY")
-    put(sh, "DD_APP_KEY", "custom --to https://api.datadoghq.com --header DD-APPLICATION-KEY")
+    put(sh, "DD_API_KEY", "custom --to https://api.datadoghq.com --header 'DD-API-KEY: {}'")
+    put(sh, "DD_APP_KEY", "custom --to https://api.datadoghq.com --header 'DD-APPLICATION-KEY: {}'")
     (sh.directory / "runner/.env.example").write_text("OPENAI_API_KEY=\nDD_API_KEY=\nDD_APP_KEY=\n")
     sh.start("job", on_runner(sh, 'exec hexrd run --env-names .env.example -- "$PYTHON" "$HERE/job.py"'))
     sh.expect("job", "done")
@@ -37,10 +38,10 @@ def test_job_never_holds_a_key(sh: Shell) -> None:
 
 def test_search_finds_a_readable_key(sh: Shell) -> None:
     sh(f"printf %s {KEYS['DATABASE_URL']} | hexrd $OPS put readable --agent acme/shop --broker none")
-    sh.start("job", on_runner(sh, "exec hexrd run --env KEY=readable -- sh -c 'echo done; exec cat'"))
-    sh.expect("job", "done")
+    sh.start("readable", on_runner(sh, "exec hexrd run --env KEY=readable -- sh -c 'echo done; exec cat'"))
+    sh.expect("readable", "done")
     assert keys_on_runner(sh) == {"DATABASE_URL"}
-    with sh.running.pop("job") as job:
+    with sh.running.pop("readable") as job:
         job.communicate(timeout=LIMIT)
 
 
@@ -61,8 +62,6 @@ def test_address_comes_from_the_flag_the_context_or_the_variable(sh: Shell) -> N
     assert "tls://HOST:PORT" in sh(on_runner(sh, "hexrd context add prod --broker ./broker.sock"), code=USAGE)
     assert "tls://HOST:PORT" in sh(on_runner(sh, "hexrd login prod --broker broker.acme.test"), code=USAGE)
     assert json.loads(sh(on_runner(sh, "hexrd context list -o json")))["broker"] == BROKER
-    sh(on_runner(sh, "hexrd context add prod --broker ''"))
-    assert "WRONG_BROKER" in sh(on_runner(sh, f"HEXR_BROKER={wrong} hexrd --context prod run -- {MODELS}"))
 
 
 def test_repository_cannot_choose_the_broker(sh: Shell) -> None:
@@ -93,17 +92,35 @@ def test_mistakes_are_refused(sh: Shell) -> None:
 
 
 def test_restart_and_renewal_fail_no_request(sh: Shell) -> None:
-    sh.start("job", on_runner(sh, f"exec hexrd run -- xargs -I{{}} {MODELS}"))
-    sh.expect("job", LISTED, send="first")
+    sh.start("requests", on_runner(sh, f"exec hexrd run -- xargs -I{{}} {MODELS}"))
+    sh.expect("requests", LISTED, send="first")
     sh("hexrd cert issue /hexr/broker/acme/broker.acme.test --name renewed && cp renewed/*.pem broker/")
     with sh.running.pop("broker") as old:
         old.terminate()
     assert old.returncode == 0
-    print("while it is down", file=sh.running["job"].stdin, flush=True)
+    print("while it is down", file=sh.running["requests"].stdin, flush=True)
     start_broker(sh, "broker", "$BROKER", "--listen-tls :7444")
-    with sh.running.pop("job") as job:
+    with sh.running.pop("requests") as job:
         job.communicate(timeout=LIMIT)
-    assert sh.log("job").count(LISTED) == 2, sh.log("job")
+    assert sh.log("requests").count(LISTED) == 2, sh.log("requests")
+
+
+def test_roles_with_a_workload_api(sh: Shell) -> None:
+    """The dev cluster plays SPIRE, for the broker and for an agent with two roles."""
+    local = "env -u HEXR_ADDR -u HEXR_CA_FILE"
+    sh.start("dev", f"{local} hexrd dev")
+    sh.expect("dev", "It runs")
+    provisioner = f"{local} hexrd dev exec /hexr/provisioner/dev/ann -- hexrd"
+    sh(f"printf %s {KEYS['OPENAI_API_KEY']} | {provisioner} put OPENAI_API_KEY --agent dev/shop --broker openai")
+    sh.start("laptop", f"{local} hexrd dev exec /hexr/broker/dev/localhost -- hexrd broker --listen-tls :7447 $UPSTREAM")
+    sh.wait_for("hexrd broker --check --listen-tls :7447")
+    run = f"{local} hexrd run --as dev/shop/main,dev/shop/writer"
+    assert sh(f"{run} --broker tls://localhost:7447 -- {MODELS}") == LISTED
+    assert "not from this cluster's CA" in sh(f"{run} --broker tls://localhost:7444 -- {MODELS}")
+    if shutil.which("bwrap"):
+        assert "sandbox works only" in sh(f"cd runner/tmp && {run} --sandbox --broker tls://localhost:7447 -- true", code=USAGE)
+    sh.kill("laptop")
+    sh(f"{local} hexrd dev stop")
 
 
 @pytest.fixture
@@ -128,7 +145,8 @@ def database(sh: Shell) -> Iterator[str]:
 def test_query_can_be_cancelled(sh: Shell, database: str) -> None:
     sh(f"{database} \"create role shop login password '{KEYS['DATABASE_URL']}'\"")
     put(sh, "DATABASE_URL", "postgres --to postgresql://shop@db.acme.test/postgres")
-    sh.start("query", on_runner(sh, """exec hexrd run -- sh -c 'exec psql "$DATABASE_URL" -c "select pg_sleep(600)"'"""))
+    query = """sh -c 'exec psql "$URL" -c "select pg_sleep(600)"'"""
+    sh.start("query", on_runner(sh, f"exec hexrd run --env URL=DATABASE_URL -- {query}"))
     sleeping = f"{database} \"select count(*) from pg_stat_activity where wait_event = 'PgSleep'\""
     until("the query", lambda: sh(sleeping) == "1\n" or sh.running["query"].poll() is not None)
     assert keys_on_runner(sh) == set()

@@ -3,6 +3,7 @@
 package install
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -119,6 +120,13 @@ func TestBrokerOfASecondTenant(t *testing.T) {
 		c := Config{Dir: dir + "/" + tenant + "-b", Command: []string{"broker"}, root: root}
 		c.Name = refusal(t, c, "add `--name (.+)`$")[0]
 		wantPlan(t, c, "HEXR_BROKER=/run/hexrd-"+name+"/broker.sock")
+
+		c.Command = []string{"broker", "--listen-tls", ":7444"} // which a further --listen would contradict
+		steps, err := Plan(c)
+		must(t, err)
+		if plan := fmt.Sprint(steps); strings.Contains(plan, "broker.sock") || !strings.Contains(plan, "10-command.conf") {
+			t.Errorf("a broker on the network: %s", plan)
+		}
 	}
 }
 
