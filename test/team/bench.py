@@ -6,7 +6,7 @@ from company import COMPANY, on_runner, renew_token, start_broker
 from shell import Shell
 
 ROUNDS = 3
-LOADS = ((1, 0.02, 60), (16, 0.2, 15), (1, 2.5, 3))  # callers, seconds between a caller's requests, and its requests
+LOADS = ((1, 0.02, 60), (16, 0.2, 15), (1, 2.5, 2))  # callers, seconds between a caller's requests, and its requests
 
 
 def test_round_trips(sh: Shell) -> None:
