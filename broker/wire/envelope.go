@@ -75,6 +75,7 @@ func TakeEnvelope(r *http.Request) Envelope {
 type Hello struct {
 	ID       string `json:"id"`
 	Draining bool   `json:"draining,omitempty"` // the next broker may take the socket over
+	Secrets  int    `json:"secrets,omitempty"`  // its MaxSecrets; 0: a broker of 0.10.0, which takes one
 }
 
 // A front reuses an idle connection to its broker for this long, and a broker that drains waits that out. Over a network, a new
