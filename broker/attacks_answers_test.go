@@ -52,7 +52,7 @@ func attackAnswers(t *testing.T, s *stage) {
 		t.Errorf("%d %s", got.status, all)
 	}
 
-	s.put(t, "basic", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{basic("ann", "api.other.com")}})
+	s.put(t, "basic", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{basic("ann")}})
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, base64.StdEncoding.EncodeToString([]byte(r.Header.Get("Authorization"))))
 	})

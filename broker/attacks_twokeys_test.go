@@ -58,7 +58,7 @@ func attackSecondPlace(t *testing.T, s *stage) {
 		"a dot":            {inHeader("X-Key", pairHost, ""), inHeader("X.Key", pairHost, "")},
 		"another case":     {inHeader("X-Key", pairHost, ""), inHeader("x-KEY", pairHost, "")},
 		"two bearers":      {bearer(pairHost, ""), bearer(pairHost, "")},
-		"Basic":            {bearer(pairHost, ""), basic("u", pairHost)},
+		"Basic":            {bearer(pairHost, ""), basic("u")},
 		"a named header":   {bearer(pairHost, ""), inHeader("authorization", pairHost, "")},
 		"also as a bearer": {bearer(pairHost, ""), alsoBearer},
 	} {
@@ -91,7 +91,7 @@ func attackSecondPlace(t *testing.T, s *stage) {
 }
 
 func attackSecondEcho(t *testing.T, s *stage) {
-	s.putPair(t, basic("u", pairHost), inHeader("X-Second", pairHost, ""))
+	s.putPair(t, basic("u"), inHeader("X-Second", pairHost, ""))
 	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
 		_, first, _ := r.BasicAuth()
 		second := r.Header.Get("X-Second")

@@ -20,7 +20,7 @@ func TestRedirectNeedsTheLead(t *testing.T) {
 		"BOT":   {Lead: "42:" + random, Targets: []*hexrv1.Target{inSegment("", "bot")}},
 		"HOOK":  {Lead: "https://" + host + "/hooks/" + random, Targets: []*hexrv1.Target{inSegment("/hooks", "")}},
 		"CHAT":  {Lead: "xoxb-" + random, Targets: []*hexrv1.Target{bearer(host, "")}},
-		"BASIC": {Lead: random, Targets: []*hexrv1.Target{basic("u", host)}},
+		"BASIC": {Lead: random, Targets: []*hexrv1.Target{basic("u")}},
 		"OLD":   {Targets: []*hexrv1.Target{bearer(host, "")}},
 	}
 	rules := map[string]front.URLRule{}

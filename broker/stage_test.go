@@ -325,6 +325,6 @@ func inHeader(name, host, prefix string) *hexrv1.Target {
 	return &hexrv1.Target{Host: host, Prefix: prefix, Place: hexrv1.Place_HEADER, Name: name}
 }
 
-func basic(user, host string) *hexrv1.Target {
-	return &hexrv1.Target{Host: host, Place: hexrv1.Place_BASIC, Name: user}
+func basic(user string) *hexrv1.Target {
+	return &hexrv1.Target{Host: "api.other.com", Place: hexrv1.Place_BASIC, Name: user}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/test/bufconn"
@@ -39,7 +38,7 @@ func TestBrokerThatAddsOneKey(t *testing.T) {
 	})
 	var lines []string
 	f := New(Config{
-		Token: func(context.Context, string) (string, error) { return mintToken(t, ca, time.Hour), nil },
+		Token: func(context.Context, string) (string, error) { return mintToken(t, ca), nil },
 		Dial:  between.DialContext, Scope: func(path string) string { return "of " + path }, Failed: func(line string) { lines = append(lines, line) },
 	})
 	for want, header := range map[string]http.Header{

@@ -38,7 +38,7 @@ func TestFrontHoldsARequestForFifteenSeconds(t *testing.T) {
 				}))
 			})
 			f := New(Config{
-				Token: func(context.Context, string) (string, error) { return mintToken(t, ca, time.Hour), nil },
+				Token: func(context.Context, string) (string, error) { return mintToken(t, ca), nil },
 				Dial: func(ctx context.Context) (net.Conn, error) {
 					if time.Since(begin) < c.absence {
 						return nil, syscall.ENOENT

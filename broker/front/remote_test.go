@@ -66,7 +66,7 @@ func startTwins(t *testing.T, ca *testcluster.Authority) *twins {
 	bundle := x509bundle.FromX509Authorities(testcluster.Domain, []*x509.Certificate{ca.Root().Leaf})
 	b.Front = New(Config{
 		Remote: &Remote{Address: "broker.test:" + port, ID: spiffeid.RequireFromString(remoteID), Bundle: func() (*x509bundle.Bundle, error) { return bundle, nil }},
-		Token:  func(context.Context, string) (string, error) { return mintToken(t, ca.CA, time.Hour), nil },
+		Token:  func(context.Context, string) (string, error) { return mintToken(t, ca.CA), nil },
 	})
 	var lookups atomic.Int64
 	b.remote.lookup = func(context.Context, string) ([]string, error) {

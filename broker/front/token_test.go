@@ -28,7 +28,7 @@ func TestWaitingRequestsShareAFailedFetch(t *testing.T) {
 				if !sleep.For(ctx, 4*time.Second) {
 					return "", ctx.Err()
 				}
-				return mintToken(t, ca, time.Hour), outage
+				return mintToken(t, ca), outage
 			})
 			first, cancel := context.WithTimeout(t.Context(), c.firstWaits)
 			defer cancel()
@@ -51,9 +51,9 @@ func TestWaitingRequestsShareAFailedFetch(t *testing.T) {
 	}
 }
 
-func mintToken(t *testing.T, ca *dev.CA, life time.Duration) string {
+func mintToken(t *testing.T, ca *dev.CA) string {
 	t.Helper()
-	token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, "/agent/acme/bot/main"), []string{"broker"}, life)
+	token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, "/agent/acme/bot/main"), []string{"broker"}, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,4 +22,6 @@ def test_round_trips(sh: Shell) -> None:
             for name, address in brokers.items():
                 run = f'hexrd run --broker {address} --proxy=false -- "$PYTHON" "$HERE/load.py" {callers} {pause} {requests}'
                 took[name].append(float(sh(on_runner(sh, run))))
-        print(f"\n{callers} callers, {pause} s apart:", ", ".join(f"{name} {median(ms):.1f} ms" for name, ms in took.items()))
+        print(
+            f"\n{callers} callers, {pause} s apart:", ", ".join(f"{name} {median(ms):.1f} ms" for name, ms in took.items())
+        )

@@ -34,7 +34,9 @@ PIPELINE = {
 def connect_runner(sh: Shell) -> None:
     """Starts the process that keeps the runner's namespaces. Whatever hexrd writes there ends up below runner/."""
     sh("mkdir -p runner/tmp runner/lib runner/shm")
-    (sh.directory / "hosts").write_text(f"127.0.0.1 localhost\n{COMPANY} broker.acme.test other.acme.test api.datadoghq.com\n")
+    (sh.directory / "hosts").write_text(
+        f"127.0.0.1 localhost\n{COMPANY} broker.acme.test other.acme.test api.datadoghq.com\n"
+    )
     mounts = "mount --bind hosts /etc/hosts; mount --bind runner/lib /var/lib; mount --bind runner/shm /dev/shm"
     sh.start("runner", f"unshare --net --mount sh -ec '{mounts}; echo ready; exec cat'")
     sh.expect("runner", "ready")

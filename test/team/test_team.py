@@ -17,8 +17,8 @@ LISTED = '{"data":[]}'
 
 
 def test_job_never_holds_a_key(sh: Shell) -> None:
-    put(sh, "DD_API_KEY", "custom --to https://api.datadoghq.com --header 'DD-API-KEY: {}'")
-    put(sh, "DD_APP_KEY", "custom --to https://api.datadoghq.com --header 'DD-APPLICATION-KEY: {}'")
+    put(sh, "DD_API_KEY", "datadog")
+    put(sh, "DD_APP_KEY", "datadog-app")
     (sh.directory / "runner/.env.example").write_text("OPENAI_API_KEY=\nDD_API_KEY=\nDD_APP_KEY=\n")
     sh.start("job", on_runner(sh, 'exec hexrd run --env-names .env.example -- "$PYTHON" "$HERE/job.py"'))
     sh.expect("job", "done")
@@ -66,7 +66,9 @@ def test_address_comes_from_the_flag_the_context_or_the_variable(sh: Shell) -> N
 
 def test_repository_cannot_choose_the_broker(sh: Shell) -> None:
     files = f"mkdir repo; cd repo; echo HEXR_BROKER={BROKER} | tee .env .env.example > .env.local; unset HEXR_BROKER"
-    done = sh.attempt(on_runner(sh, f"{files}; hexrd run --load --env-names .env.example -- printenv HEXR_BROKER HTTPS_PROXY"))
+    done = sh.attempt(
+        on_runner(sh, f"{files}; hexrd run --load --env-names .env.example -- printenv HEXR_BROKER HTTPS_PROXY")
+    )
     assert (done.stdout, "can't use hidden keys" in done.stderr) == ("", True), done.stderr
 
 
@@ -118,7 +120,9 @@ def test_roles_with_a_workload_api(sh: Shell) -> None:
     assert sh(f"{run} --broker tls://localhost:7447 -- {MODELS}") == LISTED
     assert "not from this cluster's CA" in sh(f"{run} --broker tls://localhost:7444 -- {MODELS}")
     if shutil.which("bwrap"):
-        assert "sandbox works only" in sh(f"cd runner/tmp && {run} --sandbox --broker tls://localhost:7447 -- true", code=USAGE)
+        assert "sandbox works only" in sh(
+            f"cd runner/tmp && {run} --sandbox --broker tls://localhost:7447 -- true", code=USAGE
+        )
     sh.kill("laptop")
     sh(f"{local} hexrd dev stop")
 
