@@ -22,6 +22,8 @@ import (
 const (
 	// maxUnproven bounds the connections on which no node has accepted a token yet. One agent's burst fits.
 	maxUnproven = maxConnections
+	// firstRequestTime outlasts a connection that a front has opened and not needed yet, so that no request meets its closing.
+	firstRequestTime = 2 * wire.RemoteIdle
 	// The handshakes per second for one address, and for all. A refusal closes its connection, so these also bound the calls to the
 	// cluster that strangers can cause. Those must stay well within the broker's own rate limit, which all agents share.
 	handshakeRate, handshakeRateAll = 250, 2000
@@ -44,7 +46,7 @@ func (b *Broker) ServeTLS(ctx context.Context, l net.Listener, svid func() (*x50
 		unproven: handshakes.Pending{Max: maxUnproven}, rates: handshakes.NewRates(handshakeRate, handshakeRateAll),
 	}
 	b.activity.reusedFor(wire.RemoteIdle)
-	return b.serve(ctx, callers, callers.refuseSurplus(b.withPostgres()))
+	return b.serve(ctx, callers, callers.refuseSurplus(b.withPostgres()), firstRequestTime)
 }
 
 // networkListener bounds strangers' connections by their address, and agents' by their SPIFFE ID.
@@ -125,7 +127,7 @@ func (l *networkListener) refuseSurplus(next http.Handler) http.Handler {
 	})
 }
 
-// networkConn is a stranger's connection, until a node allows one of its requests.
+// networkConn is a stranger's connection, until it carries a token that a node has accepted.
 type networkConn struct {
 	net.Conn
 	listener      *networkListener
@@ -141,6 +143,16 @@ func prove(r *http.Request, agent spiffeid.ID) {
 	if c, ok := r.Context().Value(relay.ConnKey{}).(*networkConn); ok {
 		c.countFor(agent)
 	}
+}
+
+func isUnproven(r *http.Request) bool {
+	c, ok := r.Context().Value(relay.ConnKey{}).(*networkConn)
+	if !ok {
+		return false
+	}
+	c.listener.mu.Lock()
+	defer c.listener.mu.Unlock()
+	return c.agent.IsZero()
 }
 
 func (c *networkConn) isSurplus(agent spiffeid.ID) bool {

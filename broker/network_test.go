@@ -62,6 +62,29 @@ func TestStreamOverTLSOutlivesItsToken(t *testing.T) {
 	}
 }
 
+// A front repeats its token every second, and must not need a handshake for each time.
+func TestRenewalKeepsItsConnection(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	b := New(Config{Vault: expiries{}})
+	s.overTLS = true
+	s.socket = serveUntilEnd(t, "tcp", "127.0.0.1:0", s.serveTLS(b))
+	token := mint(t, s.CA, time.Hour)
+	_, use := b.agents.enter(t.Context(), token, "front", "")
+	defer use.leave()
+	for text, closes := range map[string]bool{token.Text: false, "forged": true} {
+		transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dialBroker(ctx) }}
+		defer transport.CloseIdleConnections()
+		r := request(t, "POST", "http://broker/", "")
+		wire.Envelope{Token: text, Front: "front"}.AddTo(r)
+		resp, err := transport.RoundTrip(r)
+		if err != nil || resp.Close != closes {
+			t.Fatalf("with %.6s: %v, %v", text, resp, err)
+		}
+		_ = resp.Body.Close()
+	}
+}
+
 // The bodies are streamed, so no front could send one again.
 func TestRestartOverTLSLosesAndRepeatsNoRequest(t *testing.T) {
 	testpace.Costly(t)
@@ -129,21 +152,26 @@ func attackFlood(t *testing.T, s *stage) {
 		}
 	})
 	cut := openStream(t, s.base+"/api.openai.com/v1/stream", "api-keys/openai")
-	hello := func(conn net.Conn, err error) net.Conn { // which also ends the deadline of a first request
+	hold := func(conn net.Conn, err error) net.Conn {
 		t.Helper()
-		if err == nil {
-			t.Cleanup(func() { _ = conn.Close() })
-			_, _ = io.WriteString(conn, "GET / HTTP/1.1\r\nHost: broker\r\n\r\n")
-			_, err = conn.Read(make([]byte, 4096))
-		}
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { _ = conn.Close() })
+		_ = conn.SetReadDeadline(time.Now().Add(firstRequestTime - time.Second)) // then the broker closes it in any case
 		return conn
 	}
-	early, first := hello(s.dialBroker(t.Context())), hello(s.stranger(t.Context(), true))
+	wantClosed := func(what string, conn net.Conn) (said string) {
+		t.Helper()
+		text, err := io.ReadAll(conn)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the broker keeps %s", what)
+		}
+		return string(text)
+	}
+	early, first := hold(s.dialBroker(t.Context())), hold(s.stranger(t.Context(), true))
 	for i := range maxUnproven + 552 {
-		hello(s.stranger(t.Context(), true))
+		hold(s.stranger(t.Context(), i%10 == 0))
 		if i%500 == 0 {
 			base := s.startFront(t, agentPath, front.Config{})
 			if got := send(t, request(t, "GET", base+"/api.openai.com/v1/models", "")); got.status != http.StatusOK {
@@ -151,23 +179,17 @@ func attackFlood(t *testing.T, s *stage) {
 			}
 		}
 	}
-	_ = first.SetReadDeadline(time.Now().Add(time.Minute))
-	if _, err := io.ReadAll(first); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the broker keeps the strangers' oldest connection")
+	wantClosed("the strangers' oldest connection", first)
+	_, _ = io.WriteString(early, "GET / HTTP/1.1\r\nHost: broker\r\n\r\n")
+	if said := wantClosed("a connection after a request without a token", early); !strings.HasPrefix(said, "HTTP/1.1 200") {
+		t.Errorf("an older connection from another address got %q", said)
 	}
-	hello(early, nil)
 
-	for range maxUnproven + 1 { // from the agent's own address, as behind a load balancer
-		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", s.socket)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = conn.Close() })
+	first = hold(s.dialBroker(t.Context()))
+	for range maxUnproven { // from the agent's own address, as behind a load balancer
+		hold((&net.Dialer{}).DialContext(t.Context(), "tcp", s.socket))
 	}
-	_ = early.SetReadDeadline(time.Now().Add(time.Minute))
-	if _, err := io.ReadAll(early); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the broker keeps the busiest address's oldest connection")
-	}
+	wantClosed("the busiest address's oldest connection", first)
 	if got := send(t, request(t, "GET", s.base+"/api.openai.com/v1/models", "")); got.status != http.StatusOK || cut() {
 		t.Errorf("beside a flood from its own address: %d %s; its stream was cut: %t", got.status, got.body, cut())
 	}

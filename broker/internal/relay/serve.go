@@ -25,14 +25,15 @@ const (
 
 // Serve answers on l until ctx ends, and closes it.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
-	return ServeNoting(ctx, l, h, nil)
+	return ServeNoting(ctx, l, h, HeaderTimeout, nil)
 }
 
 // ConnKey finds a request's connection in its context.
 type ConnKey struct{}
 
-// ServeNoting is serve that reports each change in a connection's state.
-func ServeNoting(ctx context.Context, l net.Listener, h http.Handler, note func(net.Conn, http.ConnState)) error {
+// ServeNoting is serve that reports each change in a connection's state. For a connection's first request, headerTimeout counts from
+// its opening.
+func ServeNoting(ctx context.Context, l net.Listener, h http.Handler, headerTimeout time.Duration, note func(net.Conn, http.ConnState)) error {
 	requests, endRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer endRequests() // also WebSockets, which Close leaves open
 	s := &http.Server{
@@ -40,7 +41,7 @@ func ServeNoting(ctx context.Context, l net.Listener, h http.Handler, note func(
 		ConnState:         note,
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, ConnKey{}, c) },
 		BaseContext:       func(net.Listener) context.Context { return requests },
-		ReadHeaderTimeout: HeaderTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: MaxHeader, ErrorLog: quiet.HTTPServer(quiet.LogOf(ctx)),
+		ReadHeaderTimeout: headerTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: MaxHeader, ErrorLog: quiet.HTTPServer(quiet.LogOf(ctx)),
 	}
 	if tunnel, ok := l.(*OneConn); ok {
 		s.Protocols, s.HTTP2 = tunnel.protocols(), &http.HTTP2Config{MaxConcurrentStreams: maxStreams}
