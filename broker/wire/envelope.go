@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 // AgentHeader carries an envelope: the token as its first value, and the rest as a query in its second. The broker removes
@@ -76,3 +77,7 @@ type Hello struct {
 	Draining bool   `json:"draining,omitempty"` // the next broker may take the socket over
 	Secrets  int    `json:"secrets,omitempty"`  // its MaxSecrets; 0: a broker of 0.10.0, which takes one
 }
+
+// A front reuses an idle connection to its broker for this long, and a broker that drains waits that out. Over a network, a new
+// connection costs two more round trips.
+const LocalIdle, RemoteIdle = time.Second, 15 * time.Second
