@@ -16,6 +16,7 @@ type Outline struct {
 	paths    []string // sorted
 	changes  uint64   // the number of the first change in the scope's log that paths does not reflect
 	scanned  string   // the last path of the directory that was looked at
+	omitted  int      // how many other paths the scan of the directory has met
 	complete bool     // the directory has no path after scanned
 }
 
@@ -25,22 +26,23 @@ type Outlines interface {
 	Add(scope string, o Outline) (evicted bool)
 }
 
-// briefPaths returns the sorted paths of a brief listing by scope, or nil while an outline is unfinished. It also returns how many
-// records it has read.
+// briefPaths returns the sorted paths of a brief listing by scope, or nil if the directories must be read: while an outline is
+// unfinished, or if that is cheaper. It also returns how many records it has read.
 func briefPaths(r Rows, q ListQuery) (byScope map[string][]string, looked int) {
 	byScope = map[string][]string{}
-	everywhere, current := slices.Clone(q.Paths), true // a readable secret in one scope can shadow a hidden key in another
+	everywhere := slices.Clone(q.Paths) // a readable secret in one scope can shadow a hidden key in another
+	current, omitted := true, 0
 	for _, scope := range q.Scopes {
 		u := outliner{r: r, scope: scope, trustDomain: q.TrustDomain}
 		current = u.refresh(q.Outlines) && current
-		byScope[scope], looked = u.paths, looked+u.looked
+		byScope[scope], looked, omitted = u.paths, looked+u.looked, omitted+u.omitted
 		for _, path := range u.paths {
 			if inFolder(path) {
 				everywhere = append(everywhere, path)
 			}
 		}
 	}
-	if !current {
+	if added := len(everywhere) * (len(q.Scopes) - 1); !current || added > max(omitted, maxListLooks/2) {
 		return nil, looked
 	}
 	for scope, own := range byScope {
@@ -86,7 +88,9 @@ func (u *outliner) refresh(cache Outlines) bool {
 		if u.looked >= maxListLooks {
 			return false
 		}
-		u.look(path)
+		if !u.look(path) {
+			u.omitted++
+		}
 		u.scanned = path
 		return true
 	})
@@ -94,17 +98,18 @@ func (u *outliner) refresh(cache Outlines) bool {
 	return u.complete && u.changes == next
 }
 
-// look adds a path to the outline, or removes it.
-func (u *outliner) look(path string) {
+// look adds a path to the outline, or removes it. It reports which.
+func (u *outliner) look(path string) (belongs bool) {
 	u.looked++
 	r := readRecord(u.r, u.r.Opaque(domainRecord, u.scope, path), u.trustDomain)
 	at, has := slices.BinarySearch(u.paths, path)
-	switch belongs := r != nil && r.inOutline(); {
+	switch belongs = r != nil && r.inOutline(); {
 	case belongs && !has:
 		u.paths = slices.Insert(u.paths, at, path)
 	case has && !belongs:
 		u.paths = slices.Delete(u.paths, at, at+1)
 	}
+	return belongs
 }
 
 // inOutline also holds for a deleted secret, because that can hide another scope's. Only a logged change can make it true.

@@ -72,6 +72,22 @@ func TestBriefListCostsTheSameBesideMoreSecrets(t *testing.T) {
 	}
 }
 
+// TestBriefListOfHiddenKeysCostsNoMore: looking for each of them in every scope would triple the cost.
+func TestBriefListOfHiddenKeysCostsNoMore(t *testing.T) {
+	b := newCluster(t)
+	var puts []*fsmpb.Access
+	for i := range 600 {
+		puts = append(puts, b.Access(provID, bind(fmt.Sprintf("customer%d/token", i), tenantScope, "sk-1234", bound("a.test", "/v1"))))
+	}
+	b.Do(puts...)
+	q := fsm.ListQuery{Limit: 1000, Outlines: outlines{}}
+	b.listAsRole(q) // it makes the outlines
+	_, full := b.listAsRole(fsm.ListQuery{Limit: 1000})
+	if secrets, brief := b.listAsRole(q); len(secrets) != len(puts) || brief > full {
+		t.Errorf("the brief list has %d secrets, and reads %d records instead of %d", len(secrets), brief, full)
+	}
+}
+
 // TestBriefListFollowsChanges compares it with the full list, also after the change log was trimmed.
 func TestBriefListFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {

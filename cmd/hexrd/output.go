@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -111,7 +112,7 @@ func (t *table) line(columns ...any) {
 	_, _ = t.tw.Write(t.scratch)
 }
 
-func (t *table) end() error { return errors.Join(t.err, t.tw.Flush(), t.buf.Flush()) }
+func (t *table) end() error { return cmp.Or(t.err, t.tw.Flush(), t.buf.Flush()) }
 
 // pairs shows a map, in the order of its names.
 func (o output) pairs(m map[string]string) error {

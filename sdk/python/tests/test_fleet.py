@@ -75,6 +75,15 @@ def test_a_served_client_neither_moves_nor_crowds_a_node(vault, streams, crowded
     assert winner.record == healthy
 
 
+@pytest.mark.parametrize(("seconds", "rests"), [([1.1], False), ([3, 0.1, 3], False), ([2, 2], True), ([2, 2, 0.1], False)])
+def test_only_slow_handshakes_in_a_row_make_a_client_rest(seconds, rests, monkeypatch):
+    monkeypatch.setattr("hexr._net.nodes.time.monotonic", lambda: 100.0)
+    nodes = Nodes((NAME,))
+    for took in seconds:
+        nodes.note_handshake(took)
+    assert (nodes.crowded_until > 100) == rests
+
+
 @pytest.mark.usefixtures("patient")
 def test_a_watch_costs_one_handshake(hexr_vault, streams):
     with hexr_vault.watch():

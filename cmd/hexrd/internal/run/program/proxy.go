@@ -95,7 +95,8 @@ func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {
 			}
 		}
 	}
-	return services
+	slices.Sort(services)
+	return slices.Compact(services) // each of a program's roles has the shared keys
 }
 
 func (rs roles) servicesByPath() map[string][]string {

@@ -10,6 +10,8 @@ from .._config import Address
 
 _REFRESH_EVERY = 60.0  # seconds between questions for the members' addresses
 _SHEDDING_LASTS = 30.0  # seconds in which calls leave a node only once because it sheds
+_SLOW_HANDSHAKE = 1.0  # seconds
+_REST_FACTOR, _LONGEST_REST = 10, 30.0  # of the pause after slow handshakes
 _DOWN_AFTER = 1.0  # seconds that a distant node may need to accept a connection after its turn
 
 
@@ -26,6 +28,7 @@ class Nodes:
         self.epoch = 0  # rises whenever calls move, which retires all earlier connections
         self.failures = 0  # nodes that were left since a call was served
         self.crowded_until = 0.0  # until then, calls share the connections that work instead of adding more
+        self._was_slow = False  # the latest handshake
         self._records: dict[Address, tuple[Address, ...]] = {}
         self._down_since: dict[Address, float] = {}  # by record
         self._left_shedding: dict[Address, float] = {}  # when, by record
@@ -85,6 +88,13 @@ class Nodes:
             return False
         self._left_shedding[record] = now
         return True
+
+    def note_handshake(self, took: float) -> None:
+        """One slow handshake may be a lost packet. After two in a row, the nodes are short of CPU, and more connections would
+        only cost them more."""
+        is_slow = took > _SLOW_HANDSHAKE
+        rest = min(_REST_FACTOR * took, _LONGEST_REST) if is_slow and self._was_slow else 0.0
+        self.crowded_until, self._was_slow = time.monotonic() + rest, is_slow
 
     def _move(self, addresses: tuple[Address, ...]) -> None:
         self.addresses = addresses

@@ -20,8 +20,6 @@ from .stream import Stream
 
 FIRST_TURN, LONGEST_TURN = 0.3, 3.0  # seconds of a node's silence until the next attempt starts
 _LIMIT = 20.0  # seconds for a lookup, and again for an attempt
-# After a handshake that took longer than this many seconds, a client that is being served adds no connection for ten times as long.
-_SLOW_HANDSHAKE, _REST_FACTOR = 1.0, 10
 _LONGEST_PAUSE = 0.5  # seconds between two rounds
 
 
@@ -162,8 +160,7 @@ class Race:
             self._drop(attempt)
         else:
             self._attempts.remove(attempt)
-            if (took := time.monotonic() - (attempt.deadline - _LIMIT)) > _SLOW_HANDSHAKE:
-                self._nodes.crowded_until = time.monotonic() + _REST_FACTOR * took
+            self._nodes.note_handshake(took=time.monotonic() - (attempt.deadline - _LIMIT))
             epoch = self._nodes.choose(attempt.address, attempt.record, self._epoch)
             self._winner = Connection(attempt.stream, attempt.address, attempt.record, epoch)
         self._nodes.note(attempt.record, attempt.stream.accepted)
