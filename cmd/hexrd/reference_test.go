@@ -146,7 +146,7 @@ func reasonsPage(t *testing.T) string {
 func refusalIn(node ast.Node) (reason, message string) {
 	switch node := node.(type) {
 	case *ast.CallExpr:
-		if n := len(node.Args); n >= 2 && slices.Contains([]string{"refusal.New", "New", "unavailable", "wire.Unavailable"}, types.ExprString(node.Fun)) {
+		if n := len(node.Args); n >= 2 && slices.Contains([]string{"refusal.New", "New", "unavailable", "Unavailable", "wire.Unavailable"}, types.ExprString(node.Fun)) {
 			return literalText(node.Args[n-2]), literalText(node.Args[n-1])
 		}
 	case *ast.CompositeLit:
