@@ -117,7 +117,7 @@ func (s *workloadStream) leave() error {
 	if !last {
 		return nil
 	}
-	return errors.Join(s.X509Source.Close(), s.api.Close())
+	return errors.Join(s.Close(), s.api.Close())
 }
 
 // pick needs mu.

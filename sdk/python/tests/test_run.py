@@ -163,7 +163,9 @@ def test_only_withholds_the_rest(laptop: Laptop, run: str) -> None:
 
 def test_only_refuses_other_secrets(laptop: Laptop) -> None:
     only = "hexrd run --as dev/crew/writer --only"
-    sent = laptop.sh(f"{only} OPENAI_API_KEY python send.py hexr~OPENAI_API_KEY hexr~SPARE hexr~SPARE~~ 'hexr~OPENAI_API_KEY hexr~SPARE'")
+    sent = laptop.sh(
+        f"{only} OPENAI_API_KEY python send.py hexr~OPENAI_API_KEY hexr~SPARE hexr~SPARE~~ 'hexr~OPENAI_API_KEY hexr~SPARE'"
+    )
     assert sent.stdout == "200 OTHER_SECRET NO_ROLE OTHER_SECRET\n"
     assert "no identity" in laptop.sh(f"{only} REGION hexrd get NOTES", status=2).stderr
     assert "sk-pasted" not in laptop.sh(f"{only} sk-pasted true", status=3).stderr

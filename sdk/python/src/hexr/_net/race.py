@@ -51,7 +51,7 @@ class Race:
         Raises SSLCertVerificationError if it has met a server that is no node, and the others have had their time."""
         rounds = 0
         try:
-            while time.monotonic() < self._nodes.crowded_until and self._is_served() and self._is_wanted() and not self._is_over():
+            while self._must_rest() and not self._is_over():
                 self._wait(FIRST_TURN)
             while not self._is_over():
                 if self._is_wanted():
@@ -75,6 +75,9 @@ class Race:
     def cancel(self) -> None:
         """Makes run return after its current wait. Any thread may call it."""
         self._cancelled = True
+
+    def _must_rest(self) -> bool:
+        return time.monotonic() < self._nodes.crowded_until and self._is_served() and self._is_wanted()
 
     def _is_over(self) -> bool:
         return self._winner is not None or self._cancelled
