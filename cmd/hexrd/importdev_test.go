@@ -53,7 +53,8 @@ func TestImportFromDevWithSignIn(t *testing.T) {
 	}
 
 	operator.want("hexrd user add ann@acme.com --auditor acme", 0, "")
-	ann.want(firstLogin, 0, "signed in")
+	ann.want(firstLogin+" --broker tls://broker.acme.com:7444", 0, "signed in")
+	ann.want("hexrd context list -o json", 0, `"broker":"tls://broker.acme.com:7444"`)
 	if code, screen := importWith(""); code != exit.Denied || !strings.Contains(screen, "only a provisioner of the tenant acme") {
 		t.Errorf("an auditor gets status %d: %s", code, screen)
 	}

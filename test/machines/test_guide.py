@@ -143,6 +143,14 @@ def test_an_internal_api_needs_private(sh: Shell) -> None:
     assert sh(call).endswith("200")
 
 
+def test_a_broker_on_another_machine(sh: Shell) -> None:
+    sh(f"hexrd cert issue /hexr/broker/acme/node3 --name shared {CA_KEY}")
+    sh(f"hexrd install shared --ssh root@node3 {CA_KEY} -- broker --listen-tls :7444 --private 10.0.0.1/32")
+    remote = RUN.replace("/run/hexrd-broker/broker.sock", "tls://node3:7444").replace("--proxy=only", "")
+    assert_the_keys_are_hidden_and_work(sh(f"{remote} -- python calls.py"))
+    sh("ssh root@node3 systemctl disable --now hexrd@broker && rm -r shared")
+
+
 def test_a_changed_key_stays_hidden(sh: Shell) -> None:
     assert "version 2" in follow(sh, "Change a key", ANN + "printf %s $REAL_KEY | ")
     assert_the_keys_are_hidden_and_work(sh(f"{RUN} -- python calls.py"))
