@@ -34,6 +34,7 @@ var attacks = map[string]func(*testing.T, *stage){
 	"second-key":    attackSecondKey,
 	"second-place":  attackSecondPlace,
 	"second-echo":   attackSecondEcho,
+	"second-guess":  attackSecondGuess,
 	"second-url":    attackSecondURL,
 	"second-stream": attackSecondStream,
 

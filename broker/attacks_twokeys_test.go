@@ -131,6 +131,31 @@ func attackSecondEcho(t *testing.T, s *stage) {
 	}
 }
 
+// attackSecondGuess: the second key is the text before the first one in an echo, and a guess at its start. The program must get
+// the same response whether or not the guess is right.
+func attackSecondGuess(t *testing.T, s *stage) {
+	s.putPair(t, bearer(pairHost, ""), inHeader("X-Second", pairHost, ""))
+	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+		sent := r.Header.Get("Authorization")
+		echo := sent + " https://a.example/" + strings.Repeat("x", 200) + "?key=" + strings.TrimPrefix(sent, "Bearer ") + "&b end"
+		w.Header().Set("Location", echo)
+		for _, c := range echo {
+			_, _ = io.WriteString(w, string(c))
+			_ = http.NewResponseController(w).Flush()
+		}
+	})
+	answerTo := func(guess string) string {
+		s.bind(t, "second", guess, inHeader("X-Second", pairHost, ""))
+		got := send(t, pairRequest(t, s.base, "/"))
+		return got.body + got.header.Get("Location")
+	}
+	for _, before := range []string{"?key=", "Bearer "} {
+		if right, wrong := answerTo(before+firstKey[:8]), answerTo(before+firstKey[:7]+"0"); right != wrong {
+			t.Errorf("a right guess got %q, and a wrong one %q", right, wrong)
+		}
+	}
+}
+
 func attackSecondURL(t *testing.T, s *stage) {
 	s.putPair(t, bearer(pairHost, ""), inHeader("X-Second", pairHost, ""))
 	tunnels, err := front.NewTunnels(front.TunnelsConfig{Services: []string{pairHost + ":443"}, DenyOthers: true})

@@ -47,6 +47,9 @@ const conflictRemedy = "Store one of them again with another --header, or remove
 var (
 	errNotTwoHeaders = &client.Error{Code: codes.InvalidArgument, Reason: "PLACE_CONFLICT",
 		Message: "the request has two hidden keys, so both must go in headers whose names have only letters, digits and dashes. " + conflictRemedy}
+	errNotOneWord = &client.Error{Code: codes.InvalidArgument, Reason: "PLACE_CONFLICT",
+		Message: "the request has two hidden keys, so neither may contain a space, a quote, a bracket, a comma or a semicolon. " +
+			"Move such text from the key into its --header, as in 'X-Key: Token {}'"}
 	errSameHeader = &client.Error{Code: codes.InvalidArgument, Reason: "PLACE_CONFLICT",
 		Message: "the bindings of the request's two hidden keys put both in the same header (--basic and --also-bearer use Authorization). " + conflictRemedy}
 )
@@ -76,6 +79,9 @@ func checkApart(r *http.Request, all uses) error {
 		headers := u.headers(r)
 		if len(headers) == 0 || !plainHeader.MatchString(headers[0]) {
 			return errNotTwoHeaders
+		}
+		if slices.ContainsFunc(u.Value.Reveal(), endsWord) { // it could reach into the word before the other key: see mask.wholeWords
+			return errNotOneWord
 		}
 		if slices.ContainsFunc(headers, func(name string) bool { return slices.Contains(taken, name) }) {
 			return errSameHeader

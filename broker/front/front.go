@@ -137,7 +137,8 @@ var (
 		Message: "this address is reserved for a program started by `hexrd run`, and browsers are refused: use the base URL or HTTPS_PROXY from that program's environment"}
 	errNotABroker = wire.Unavailable("NO_BROKER", "the broker's SPIFFE ID is mapped by an identity rule: pass it with `hexrd run --broker-id`")
 	errNoBroker   = wire.Unavailable("NO_BROKER", "the broker is not responding: on a dev machine, restart it with `hexrd run -- true`. "+
-		"Otherwise check that `hexrd broker` is running, that this user can open its socket, and that the user has fewer than 2048 requests in flight")
+		"Otherwise check that `hexrd broker` is running, that this user can open its socket, and that the user has fewer than 2048 requests in flight. "+
+		"The address of a broker on another machine must be tls://HOST:PORT")
 )
 
 func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {

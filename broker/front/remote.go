@@ -154,9 +154,11 @@ func (r Remote) verify(state tls.ConnectionState) error {
 	case isInvalid && invalid.Reason == x509.Expired:
 		return r.mismatch("its certificate has expired or is not yet valid. Check this machine's clock, or have that certificate renewed")
 	case err != nil:
-		return r.mismatch("its certificate is not from this cluster's CA. Check the address, and that nothing on the way decrypts TLS")
+		return r.mismatch("its certificate is not from this cluster's CA. Check the address, and that nothing on the way decrypts TLS. " +
+			"For a run in the dev cluster, unset HEXR_BROKER")
 	case id != r.ID:
-		return r.mismatch("its certificate is for " + id.String() + ". Check the address: its host must be the name in the broker's certificate")
+		return r.mismatch("its certificate is for " + id.String() + ". Check the address: its host must be the name in the broker's certificate, " +
+			"and the broker must belong to the agent's tenant")
 	}
 	return nil
 }

@@ -147,14 +147,15 @@ func setCluster(c *contexts.Context, flags client.Config) error {
 }
 
 func addBrokerFlag(cmd *cobra.Command) {
-	cmd.Flags().String("broker", "", "tls://HOST:PORT of the broker that 'hexrd run' uses in this context")
+	cmd.Flags().String("broker", "", "tls://HOST:PORT of the broker that 'hexrd run' uses in this context; '' removes it")
 }
 
 // setBroker applies --broker.
 func setBroker(c *contexts.Context, cmd *cobra.Command) (err error) {
 	if flag := cmd.Flag("broker"); flag.Changed {
-		c.Broker = flag.Value.String()
-		_, _, err = program.ParseRemote(c.Broker)
+		if c.Broker = flag.Value.String(); c.Broker != "" {
+			_, _, err = program.ParseRemote(c.Broker)
+		}
 	}
 	return err
 }

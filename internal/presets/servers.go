@@ -62,14 +62,6 @@ func (s Service) OtherServer(getenv func(string) string) string {
 	return ""
 }
 
-// IsRerouted reports whether one of the service's Reroutes is set to something other than its default.
-func (s Service) IsRerouted(getenv func(string) string) bool {
-	return slices.ContainsFunc(s.Reroutes, func(entry string) bool {
-		name, usual, _ := strings.Cut(entry, "=")
-		return getenv(name) != "" && getenv(name) != usual
-	})
-}
-
 // HasReseller reports whether a file has a variable such as ACME_ARK_BASE_URL for the key ARK_API_KEY, with a server outside the
 // service and no key of its own. A program may send the key to either.
 func (s Service) HasReseller(key string, file map[string]string) bool {

@@ -34,19 +34,9 @@ func TestOtherServer(t *testing.T) {
 	}
 	check("SLACK_TOKEN", "SLACK_URL", "https://acme.slack.com", false)
 	for _, s := range All {
-		name := strings.ToUpper(strings.ReplaceAll(strings.TrimSuffix(s.Name, "-app"), "-", "_")) + "_API_BASE"
+		name := strings.ToUpper(strings.ReplaceAll(s.Name, "-", "_")) + "_API_BASE"
 		check(s.Keys[0], name, "https://acme.example", true)
 		check(s.Keys[0], name, "https://"+s.Targets[0].GetHost(), false)
-	}
-}
-
-func TestDefaultValueDoesNotReroute(t *testing.T) {
-	for _, key := range []string{"DD_API_KEY", "DD_APP_KEY"} {
-		for site, want := range map[string]bool{"": false, "datadoghq.com": false, "datadoghq.eu": true, "us3.datadoghq.com": true} {
-			if s, _ := Of(key); s.IsRerouted(func(name string) string { return map[string]string{"DD_SITE": site}[name] }) != want {
-				t.Errorf("%s beside DD_SITE=%s: want %t", key, site, want)
-			}
-		}
 	}
 }
 

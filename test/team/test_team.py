@@ -17,8 +17,8 @@ LISTED = '{"data":[]}'
 
 
 def test_job_never_holds_a_key(sh: Shell) -> None:
-    put(sh, "DD_API_KEY", "datadog")
-    put(sh, "DD_APP_KEY", "datadog-app")
+    put(sh, "DD_API_KEY", "custom --to https://api.datadoghq.com --header 'DD-API-KEY: {}'")
+    put(sh, "DD_APP_KEY", "custom --to https://api.datadoghq.com --header 'DD-APPLICATION-KEY: {}'")
     (sh.directory / "runner/.env.example").write_text("OPENAI_API_KEY=\nDD_API_KEY=\nDD_APP_KEY=\n")
     sh.start("job", on_runner(sh, 'exec hexrd run --env-names .env.example -- "$PYTHON" "$HERE/job.py"'))
     sh.expect("job", "done")

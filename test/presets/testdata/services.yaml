@@ -98,36 +98,6 @@ dashscope:
     - node: openai
       call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://dashscope.aliyuncs.com/compatible-mode/v1" }).chat.completions.create(chat)'
 
-datadog:
-  host: http-intake.logs.datadoghq.com
-  wants: "Dd-Api-Key: {}"
-  status: 202
-  answer: "{}"
-  clients:
-    - python: datadog-api-client
-      call: |
-        from datadog_api_client import ApiClient, Configuration
-        from datadog_api_client.v2.api.logs_api import LogsApi
-        from datadog_api_client.v2.model.http_log import HTTPLog
-        from datadog_api_client.v2.model.http_log_item import HTTPLogItem
-        LogsApi(ApiClient(Configuration())).submit_log(HTTPLog([HTTPLogItem(message="hi")]))
-    - node: "@datadog/datadog-api-client"
-      call: 'import dd from "@datadog/datadog-api-client"; await new dd.v2.LogsApi(dd.client.createConfiguration()).submitLog({ body: [{ message: "hi" }] })'
-
-datadog-app:
-  host: api.datadoghq.com
-  wants: "Dd-Api-Key: api-0123456789abcdef0123456789abcdef01234567\r\nDd-Application-Key: {}"
-  env: "DD_API_KEY=api-0123456789abcdef0123456789abcdef01234567\nDD_SITE=datadoghq.com"
-  answer: "[]"
-  clients:
-    - python: datadog-api-client
-      call: |
-        from datadog_api_client import ApiClient, Configuration
-        from datadog_api_client.v1.api.monitors_api import MonitorsApi
-        MonitorsApi(ApiClient(Configuration())).list_monitors()
-    - node: "@datadog/datadog-api-client"
-      call: import dd from "@datadog/datadog-api-client"; await new dd.v1.MonitorsApi(dd.client.createConfiguration()).listMonitors()
-
 deepgram:
   host: api.deepgram.com
   wants: "Authorization: Token {}"

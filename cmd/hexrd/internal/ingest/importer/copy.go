@@ -76,6 +76,9 @@ func (s *ScopeCopy) checkDestination(ctx context.Context, c *client.Client) (err
 		}
 	}
 	for _, e := range pending {
+		if old := s.overridden(e); e.Skipped != "" && e.binding != nil && old != nil && old.GetBinding() == nil && old.GetRole() == nil {
+			e.Skipped += ", and agents can read that value. To hide the key, run this command with --replace"
+		}
 		if e.Skipped != "" && (e.binding == nil || !sameTargets(e.binding, s.found.inherited(e.Path))) {
 			s.keepServersOf(e)
 		}

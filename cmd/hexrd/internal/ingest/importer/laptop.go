@@ -108,9 +108,12 @@ func (r laptopReader) entries(ctx context.Context, role string) (entries []Entry
 	if err != nil {
 		return nil, err
 	}
-	files := &envfiles.Files{}
+	files, withoutShell := &envfiles.Files{}, &envfiles.Files{}
 	if role == allRoles {
 		if files, err = r.files(ctx, stored); err != nil {
+			return nil, nothingImported(err)
+		}
+		if withoutShell, err = envfiles.Read(r.Project, nil); err != nil {
 			return nil, nothingImported(err)
 		}
 	}
@@ -138,7 +141,10 @@ func (r laptopReader) entries(ctx context.Context, role string) (entries []Entry
 			continue
 		}
 		e := FromVariable(v)
-		if v.Value == "" {
+		switch {
+		case v.Value != withoutShell.Get(v.Name): // a line such as A=${MY_TOKEN} must not send that to the team
+			e.Skipped = "its value depends on a variable of your shell"
+		case v.Value == "":
 			e.Skipped = "it is empty"
 		}
 		entries = append(entries, e)

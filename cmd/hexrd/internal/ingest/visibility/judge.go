@@ -167,5 +167,6 @@ func (v Variable) preset() (_ presets.Service, known bool) {
 
 // isRerouted reports whether another variable may send a service's key to a host that hexrd can't predict.
 func (v Variable) isRerouted(service presets.Service) bool {
-	return service.IsRerouted(v.Beside) || service.IsRerouted(os.Getenv) || service.HasReseller(v.Name, v.File)
+	isSet := func(name string) bool { return v.Beside(name)+os.Getenv(name) != "" }
+	return slices.ContainsFunc(service.Reroutes, isSet) || service.HasReseller(v.Name, v.File)
 }

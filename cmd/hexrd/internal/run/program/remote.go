@@ -20,7 +20,7 @@ var (
 	errBrokerAddress = exit.Usagef("write the address of a broker on the network as tls://HOST:PORT, such as tls://broker.acme.com:7444")
 
 	// likeAddress matches what is meant for the network, and not as a socket's path.
-	likeAddress = lazyregexp.New(`^[a-z]+://|^[^/]*:\d+$`)
+	likeAddress = lazyregexp.New(`^[A-Za-z]+://|^[^/]*:\d+$`)
 	hostOrIP    = lazyregexp.New(`^[\w.:-]+$`)
 )
 
