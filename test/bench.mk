@@ -21,7 +21,7 @@ bench-release: $(TOOLS)/releases/bf1200a6/hexrd bench-tables ## Print the rates 
 	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
 .PHONY: bench-overload
-bench-overload: $(TOOLS)/releases/bf1200a6/hexrd bench-tables $(VENV)/sdk ## Overload nodes that have little CPU, beside 0.9.0's, in about 25 minutes (needs root and cgroup v1)
+bench-overload: $(TOOLS)/releases/bf1200a6/hexrd bench-tables $(VENV)/sdk ## Overload nodes that have little CPU, beside 0.9.0's, in about 30 minutes (needs root and cgroup v1)
 	$(TOOLS)/bench-tables overload --python $(VENV)/bin/python $(FLAGS) $(TOOLS)/hexrd $<
 
 .PHONY: bench-vault
