@@ -64,7 +64,7 @@ func TestAlertsSelectRealSeries(t *testing.T) {
 	l.try(provisionerPath, "GET", "/v1/audit/checkpoint", nil)
 	l.fallBehind(t.Context())
 
-	// The calls that make the backlog are still being shed, so each of these kinds is counted under a method of its own.
+	// Other gets are being shed all the time, so each of these kinds is counted under a method of its own.
 	overHTTP, overGRPC := vaultCallerOf(t, l.Cluster, bot), l.client(bot)
 	for method, shed := range map[string]func(){
 		"List": func() { overHTTP.want("GET secrets", http.StatusTooManyRequests, "SHEDDING") },

@@ -17,6 +17,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
@@ -55,10 +56,26 @@ func (l *limited) fallBehind(ctx context.Context) {
 			l.hold(ctx, conns[begun%len(conns)], hexrv1.Vault_Get_FullMethodName)
 		}
 		if _, answer := l.try(bot, "GET", "/v1/secrets/k", nil); answer.Error.Reason == "SHEDDING" {
+			l.keepShedding(ctx)
 			return
 		}
 	}
 	l.t.Fatal("the node never shed")
+}
+
+// keepShedding gives the first node calls to serve and calls to refuse, until ctx ends. Without those, it would stop shedding
+// after three seconds.
+func (l *limited) keepShedding(ctx context.Context) {
+	var callers sync.WaitGroup
+	l.t.Cleanup(callers.Wait)
+	for _, id := range []string{"/agent/served/bot/main", "/agent/acme/refused/main"} {
+		vault := hexrv1.NewVaultClient(l.plainGRPC(id))
+		callers.Go(func() {
+			for sleep.For(ctx, 50*time.Millisecond) {
+				_, _ = vault.Get(ctx, &hexrv1.GetRequest{Path: "k"})
+			}
+		})
+	}
 }
 
 // TestOverloadedNodeSheds: the busy tenant is refused on every transport, without being blamed. Everybody else is served, and so is
@@ -148,6 +165,7 @@ func TestClientsLeaveASheddingNode(t *testing.T) {
 		_, err := l.Dial(bot, client.Config{Addrs: l.Addresses("n1"), MemberAddrs: l.Addresses("n2")}).Get(t.Context(), "k")
 		return err == nil
 	})
+	l.refuse(http.StatusTooManyRequests, "SHEDDING", "overloaded", bot, "GET", "/v1/secrets/k", nil)
 }
 
 // TestClientStaysWhileAllNodesShed: its two addresses lead to the same node. Each move would cost a handshake.
