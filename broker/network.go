@@ -46,7 +46,7 @@ func (b *Broker) ServeTLS(ctx context.Context, l net.Listener, svid func() (*x50
 		unproven: handshakes.Pending{Max: maxUnproven}, rates: handshakes.NewRates(handshakeRate, handshakeRateAll),
 	}
 	b.activity.reusedFor(wire.RemoteIdle)
-	return b.serve(ctx, callers, callers.refuseSurplus(b.withPostgres()), firstRequestTime)
+	return b.serve(ctx, callers, callers.refuseSurplus(b.withPostgres()), b.firstRequestTime)
 }
 
 // networkListener bounds strangers' connections by their address, and agents' by their SPIFFE ID.

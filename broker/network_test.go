@@ -158,11 +158,11 @@ func attackFlood(t *testing.T, s *stage) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = conn.Close() })
-		_ = conn.SetReadDeadline(time.Now().Add(firstRequestTime - time.Second)) // then the broker closes it in any case
 		return conn
 	}
 	wantClosed := func(what string, conn net.Conn) (said string) {
 		t.Helper()
+		_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 		text, err := io.ReadAll(conn)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the broker keeps %s", what)
@@ -236,7 +236,7 @@ func TestForgedTokensStayWithinTheHandshakeRate(t *testing.T) {
 // crowdAsAgent: an agent gets maxConnections, and again some once it closes them. Another agent at its address is not affected.
 func crowdAsAgent(t *testing.T, s *stage) {
 	s = s.onNetwork(t)
-	token, err := s.token(agentPath, "spiffe://hexr.cloud"+brokerPath)
+	token, err := s.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"spiffe://hexr.cloud" + brokerPath}, 30*time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}

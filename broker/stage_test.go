@@ -122,6 +122,7 @@ func (s stage) onNetwork(t *testing.T) *stage {
 }
 
 func (s *stage) serveTLS(b *Broker) func(context.Context, net.Listener) error {
+	b.firstRequestTime = time.Hour // so that only a limit closes a connection
 	svid := s.SVID(brokerPath, time.Hour)
 	return func(ctx context.Context, l net.Listener) error {
 		return b.ServeTLS(ctx, l, func() (*x509svid.SVID, error) { return svid, nil })

@@ -4,6 +4,7 @@ package handshakes
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -13,8 +14,9 @@ import (
 type Pending struct {
 	Max int // connections at once; at least 1
 
-	mu  sync.Mutex
-	all []*pending // the oldest first
+	mu       sync.Mutex
+	all      []*pending // the oldest first
+	bySource map[string]int
 }
 
 type pending struct {
@@ -31,25 +33,32 @@ func (p *Pending) Begin(source string, cancel context.CancelFunc) (end func()) {
 		p.dropOldest()
 	}
 	added := &pending{source, cancel}
+	if p.bySource == nil {
+		p.bySource = map[string]int{}
+	}
 	p.all = append(p.all, added)
+	p.bySource[source]++
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if i := slices.Index(p.all, added); i >= 0 {
-			p.all = slices.Delete(p.all, i, i+1)
+			p.remove(i)
 		}
 	}
 }
 
 func (p *Pending) dropOldest() {
-	count, most := map[string]int{}, ""
-	for _, c := range p.all {
-		if count[c.source]++; count[c.source] > count[most] {
-			most = c.source
-		}
-	}
-	i := slices.IndexFunc(p.all, func(c *pending) bool { return c.source == most })
+	most := slices.Max(slices.Collect(maps.Values(p.bySource)))
+	i := slices.IndexFunc(p.all, func(c *pending) bool { return p.bySource[c.source] == most })
 	p.all[i].cancel()
+	p.remove(i)
+}
+
+func (p *Pending) remove(i int) {
+	source := p.all[i].source
+	if p.bySource[source]--; p.bySource[source] == 0 {
+		delete(p.bySource, source)
+	}
 	p.all = slices.Delete(p.all, i, i+1)
 }
 
