@@ -267,7 +267,8 @@ def test_an_expired_ca_is_replaced(sh: Shell, admin: Reader) -> None:
 def test_a_stolen_node(sh: Shell, admin: Reader) -> None:
     admin("cp ~/machines/node3/etc/hexrd/cert.pem ~/stolen.pem; openssl verify -CAfile ca.pem ~/stolen.pem")
     replace_machines(sh, "node3")
-    admin.follow("incidents.md", "A stolen node")
+    choose = {"cert issue /hexr/node/node4": lambda: admin("grep ^unseal node1/hexrd.yaml >> node4/hexrd.yaml")}
+    admin.follow("incidents.md", "A stolen node", after=choose)  # node2 has another KMS key by now
     enter_new_ca(admin)
     admin("openssl verify -CAfile ca.pem ~/stolen.pem", code=2)
 
