@@ -38,7 +38,8 @@ type Laptop struct {
 // laptopReader turns what a program gets on the laptop into entries. It reads no hidden key.
 type laptopReader struct {
 	Laptop
-	scope    string // the agent's
+	scope    string   // the agent's
+	paths    []string // of all its secrets, since a list may omit the readable ones in folders
 	canaries map[secretVersion]bool
 }
 
@@ -68,7 +69,7 @@ func (l Laptop) read(ctx context.Context) (map[string][]Entry, error) {
 	}
 	byRole := map[string][]Entry{allRoles: nil}
 	for _, s := range all {
-		byRole[path.Base(s.GetScope())] = nil
+		byRole[path.Base(s.GetScope())], r.paths = nil, append(r.paths, s.GetPath())
 	}
 	for role := range byRole {
 		if byRole[role], err = r.entries(ctx, role); err != nil {
@@ -180,7 +181,7 @@ func (r laptopReader) stored(ctx context.Context, role string) (stored calls.Sto
 	}
 	defer func() { _ = c.Close() }()
 	stored.Agent, stored.Plain = hexrv1.SplitID(strings.TrimSuffix(r.scope, allRoles)+role), map[string]string{}
-	if stored.All, _, err = calls.ListOwn(ctx, c, &notice.Log{Writer: io.Discard}); err != nil {
+	if stored.All, _, err = calls.ListOwn(ctx, c, &notice.Log{Writer: io.Discard}, r.paths...); err != nil {
 		return stored, err
 	}
 	results, err := calls.GetAll(ctx, c, slices.DeleteFunc(slices.Sorted(maps.Keys(stored.All)), func(name string) bool {
