@@ -1,11 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -83,11 +81,6 @@ func checkImportFromDev(cmd *cobra.Command, agent string) error {
 		return fmt.Errorf("%w: this machine has no dev cluster", client.ErrNotFound)
 	}
 	return nil
-}
-
-func contextName(cmd *cobra.Command) string {
-	name, _, _ := strings.Cut(cmp.Or(cmd.Flag("context").Value.String(), os.Getenv(dev.ContextEnv)), ":")
-	return name
 }
 
 func planCopy(ctx context.Context, cmd *cobra.Command, c *client.Client, agent string, cfg importer.Config) (*importer.Copy, error) {

@@ -130,7 +130,7 @@ func chooseProvider[P interface{ GetName() string }](providers []P, name string)
 
 // namedContext returns the context of login or logout, or "".
 func namedContext(cmd *cobra.Command, args []string) string {
-	name, _, _ := strings.Cut(cmp.Or(cmp.Or(args...), cmd.Flag("context").Value.String(), os.Getenv(dev.ContextEnv)), ":")
+	name := contextName(cmd, args...)
 	return name
 }
 
@@ -176,4 +176,10 @@ func revokeSignIn(cmd *cobra.Command, ended *contexts.SignIn) {
 	if err := ended.Revoke(cmd.Context()); err != nil {
 		cmd.PrintErrln("hexrd: the old token is deleted, but the provider did not revoke it:", err)
 	}
+}
+
+// contextName returns the context that an argument, --context or the environment names, without its class. It may be empty.
+func contextName(cmd *cobra.Command, args ...string) string {
+	name, _, _ := strings.Cut(cmp.Or(cmp.Or(args...), cmd.Flag("context").Value.String(), os.Getenv(dev.ContextEnv)), ":")
+	return name
 }
