@@ -15,7 +15,7 @@ import (
 // TestReleasedLevelsAreFrozen fails if a name joins or leaves a released level. testdata/level_N.golden has the names that the
 // first release with level N added, and never changes. `make test-compat` compares the decisions.
 func TestReleasedLevelsAreFrozen(t *testing.T) {
-	const newestReleased = 2
+	const newestReleased = 3
 	var released []string
 	for level := 1; level <= newestReleased; level++ {
 		text, err := os.ReadFile(fmt.Sprintf("testdata/level_%d.golden", level))

@@ -12,7 +12,7 @@ import (
 
 // A cluster's feature level says which rules all its members know. At each level, a node accepts, decides and records exactly
 // what the first release with that level did, so that old and new nodes can run side by side. DESIGN.md says how to add one.
-const maxLevel = 3
+const maxLevel = 4
 
 // MaxLevel returns the highest feature level that this version supports.
 func MaxLevel() uint32 { return maxLevel }
@@ -256,6 +256,12 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.MemberAnnounce.moved_at":  3,
 	"hexr.fsm.v1.MemberAnnounce.follows":   3,
 	"hexr.fsm.v1.MemberAnnounce.audit_key": 3,
+
+	// Copies
+
+	// Closed epochs
+
+	// Deleted versions
 }
 
 // LevelOf returns the feature level that an access needs.

@@ -44,7 +44,7 @@ func (st *State) OIDCIssuerOf(id string) *fsmpb.OIDCIssuer {
 func (st *State) checkIssuerRule(id string, r *fsmpb.IdentityRule) error {
 	switch kind := issuerKinds[st.OIDCIssuerOf(id).GetKind()]; {
 	case kind.people:
-		return checkPersonRule(id, r)
+		return st.checkPersonRule(id, r)
 	case kind.exactOnly && isPattern(splitID(r.GetId())):
 		return errors.New("anybody may get a token from a generic issuer, so name each of its callers by its whole ID")
 	case kind.ci && ruleClasses[r.GetClass()] == ClassBroker:

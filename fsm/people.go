@@ -10,12 +10,20 @@ import (
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
+// PeopleAsAgentsLevel is the feature level from which a rule can make a person an agent.
+const PeopleAsAgentsLevel = 4
+
 const maxEmailDomains = 16
 
 // checkPersonRule admits a person's ID only by an exact rule, and only as the class that the ID ends with.
-func checkPersonRule(id string, r *fsmpb.IdentityRule) error {
-	if _, class, ok := oidcid.ParsePerson(id); !ok || r.GetId() != id || class != path.Join(r.GetClass(), r.GetTenant()) {
+func (st *State) checkPersonRule(id string, r *fsmpb.IdentityRule) error {
+	_, class, ok := oidcid.ParsePerson(id)
+	matches := ok && r.GetId() == id && class == path.Join(r.GetClass(), r.GetTenant(), r.GetAgent(), r.GetProcess())
+	switch {
+	case st.Level < PeopleAsAgentsLevel && (!matches || r.GetClass() == ClassAgent.String()):
 		return errors.New("a person can only be an operator, an auditor or a provisioner: use `hexrd user add`")
+	case !matches:
+		return errors.New("a person's rule needs a whole ID that ends with the rule's class and names: use `hexrd user add`")
 	}
 	return nil
 }
@@ -29,7 +37,7 @@ func (st *State) ClassesOf(id string) (classes []string) {
 		if !theirs {
 			break
 		}
-		if checkPersonRule(r.GetId(), r) == nil {
+		if st.checkPersonRule(r.GetId(), r) == nil {
 			classes = append(classes, class)
 		}
 	}

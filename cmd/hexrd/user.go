@@ -33,12 +33,14 @@ type userFlags struct {
 	cmd                  *cobra.Command
 	provider             string
 	provisioner, auditor []string // tenants
+	agent                []string // TENANT/AGENT[/ROLE]
 	operator, auditorAll bool
 }
 
 func (u *userFlags) addTo(cmd *cobra.Command) *cobra.Command {
 	u.cmd = cmd
 	f := cmd.Flags()
+	f.StringSliceVar(&u.agent, "agent", nil, "runs programs as this `TENANT/AGENT[/ROLE]`; the default role is main; can be repeated")
 	f.StringSliceVar(&u.provisioner, "provisioner", nil, "stores the secrets of this `tenant`; can be repeated")
 	f.StringSliceVar(&u.auditor, "auditor", nil, "reads the audit rows of this `tenant`; can be repeated")
 	f.BoolVar(&u.auditorAll, "auditor-all", false, "reads the whole audit log")
@@ -62,6 +64,13 @@ func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ err
 			classes = append(classes, class+"/"+tenant)
 		}
 	}
+	for _, text := range u.agent {
+		role, ok := oidcid.ParseRole(text)
+		if !ok || strings.HasPrefix(text, "--") {
+			return p, nil, exit.Usagef("--agent takes TENANT/AGENT or TENANT/AGENT/ROLE, such as team/shop. A pattern is not allowed")
+		}
+		classes = append(classes, role.Class())
+	}
 	if u.operator {
 		classes = append(classes, "operator")
 	}
@@ -75,7 +84,7 @@ func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ err
 func newUserAddCommand() *cobra.Command {
 	var u userFlags
 	cmd := u.addTo(clientCommand("add PERSON", "Add a person, or give them more classes", cobra.ExactArgs(1), u.add))
-	cmd.Example = "  hexrd user add ann@acme.com --provisioner acme --auditor acme"
+	cmd.Example = "  hexrd user add ann@acme.com --provisioner acme --auditor acme\n  hexrd user add bob@acme.com --agent team/shop"
 	return cmd
 }
 
@@ -85,7 +94,7 @@ func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []
 		return err
 	}
 	if len(classes) == 0 {
-		return exit.Usagef("give at least one of --provisioner, --auditor, --auditor-all and --operator")
+		return exit.Usagef("give at least one of --agent, --provisioner, --auditor, --auditor-all and --operator")
 	}
 	d, err := people.Read(ctx, c)
 	if err != nil {

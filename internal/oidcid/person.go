@@ -13,6 +13,7 @@ const People = "people"
 // Person is an account at an issuer of the kind People. It has one ID for each of its classes:
 //
 //	spiffe://TRUST-DOMAIN/oidc/ISSUER/email/ann_40acme.com/provisioner/TENANT
+//	spiffe://TRUST-DOMAIN/oidc/ISSUER/email/bob_40acme.com/agent/TENANT/AGENT/ROLE
 //	spiffe://TRUST-DOMAIN/oidc/ISSUER/sub/00u1a2b3/operator
 type Person struct {
 	TrustDomain, Issuer string
@@ -21,7 +22,8 @@ type Person struct {
 }
 
 var (
-	personID = regexp.MustCompile(`^spiffe://([^/]+)/oidc/([^/]+)/(email|sub)/([^/]+)(?:/(operator|auditor|(?:auditor|provisioner)/[\w.-]+))?$`)
+	personID = regexp.MustCompile(`^spiffe://([^/]+)/oidc/([^/]+)/(email|sub)/([^/]+)` +
+		`(?:/(operator|auditor|(?:auditor|provisioner)/[\w.-]+|agent(?:/[\w.-]+){3}))?$`)
 	// Only ASCII, because other letters can have an ASCII letter as their lower case.
 	email = regexp.MustCompile(`^[\w.+'=&%#-]+@[A-Za-z0-9.-]+$`)
 )
@@ -33,8 +35,8 @@ func Email(text string) (address, domain string) {
 	return address, domain
 }
 
-// ID returns the person's ID for a class: operator, auditor, auditor/TENANT or provisioner/TENANT. No rule admits the ID
-// without a class.
+// ID returns the person's ID for a class: operator, auditor, auditor/TENANT, provisioner/TENANT or agent/TENANT/AGENT/ROLE.
+// No rule admits the ID without a class.
 func (p Person) ID(class string) string {
 	return "spiffe://" + path.Join(p.TrustDomain, "oidc", p.Issuer, p.Claim, Escape(p.Value), class)
 }

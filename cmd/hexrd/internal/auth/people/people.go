@@ -79,14 +79,22 @@ func (d *Directory) Add(ctx context.Context, p oidcid.Person, classes []string) 
 		if slices.Contains(u.Classes, class) {
 			continue
 		}
-		rule := &hexrv1.IdentityRule{Id: p.ID(class), Name: ruleName(p)}
-		rule.Class, rule.Tenant, _ = strings.Cut(class, "/")
-		if _, err := d.client.AddIdentity(ctx, rule); err != nil {
+		if _, err := d.client.AddIdentity(ctx, ruleFor(p, class)); err != nil {
 			return nil, fmt.Errorf("add %s as %s: %w", p, class, err)
 		}
 		u.give(p, class)
 	}
 	return u, nil
+}
+
+// ruleFor returns the exact rule that gives a person a class.
+func ruleFor(p oidcid.Person, class string) *hexrv1.IdentityRule {
+	if role, ok := oidcid.RoleOf(class); ok {
+		return &hexrv1.IdentityRule{Id: p.ID(class), Class: "agent", Tenant: role.Tenant, Agent: role.Agent, Process: role.Name}
+	}
+	rule := &hexrv1.IdentityRule{Id: p.ID(class), Name: ruleName(p)}
+	rule.Class, rule.Tenant, _ = strings.Cut(class, "/")
+	return rule
 }
 
 // ruleName is the NAME in /hexr/operator/NAME. One that is too long ends with a digest, which keeps people apart.
