@@ -24,7 +24,10 @@ func (c *clusterService) Block(ctx context.Context, req *hexrv1.BlockRequest) (*
 	case before == nil && (req.GetSubject() == caller.ID || req.GetSubject() == caller.TakenFor()):
 		return nil, invalid("subject: you cannot block yourself; ask another operator, or revoke your earlier credentials with --issued-before")
 	}
-	_, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: op}})
+	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: op}})
+	if r.GetReason() == fsmpb.Reason_REASON_LIST_FULL {
+		return nil, errBlocksFull
+	}
 	return &hexrv1.BlockResponse{}, err
 }
 

@@ -83,12 +83,29 @@ func TestOnlyOperatorsAreWarnedOfCrowdedLists(t *testing.T) {
 func TestRefusalNamesTheLimitOfRules(t *testing.T) {
 	testpace.Costly(t)
 	l := newSharedLists(t)
-	l.fillRules(1000)
-	rule := &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/pod/more", Class: "broker", Tenant: "acme", Name: "b"}
-	_, err := l.node().call(t, fsmtest.Operator, hexrv1.Cluster_AddIdentity_FullMethodName, &hexrv1.AddIdentityRequest{Rule: rule})
-	if r := refusalOf(err); r.Reason != "QUOTA" || !strings.Contains(r.Message, "1,000 identity rules") {
-		t.Error(err)
+	wantFull := func(rules int, text string) {
+		t.Helper()
+		l.fillRules(rules)
+		rule := &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/pod/more", Class: "broker", Tenant: "acme", Name: "b"}
+		_, err := l.node().call(t, fsmtest.Operator, hexrv1.Cluster_AddIdentity_FullMethodName, &hexrv1.AddIdentityRequest{Rule: rule})
+		if r := refusalOf(err); r.Reason != "QUOTA" || !strings.Contains(r.Message, text+" identity rules") {
+			t.Error(err)
+		}
+		if got := l.warning(fsmtest.Operator); !strings.Contains(got, "holds at most "+text) {
+			t.Errorf("with %d rules: %s", rules, got)
+		}
 	}
+	raiseTo := func(level uint32) {
+		raise := &fsmpb.Access{Op: &fsmpb.Access_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: level, Joins: 1}}}
+		l.b.One(fsmtest.Operator, raise, fsmpb.Outcome_OUTCOME_GRANTED)
+	}
+	raiseTo(3)
+	wantFull(1000, "1,000")
+	raiseTo(4)
+	if got := l.warning(fsmtest.Operator); got != "other" {
+		t.Errorf("with 1,000 rules at level 4: %s", got)
+	}
+	wantFull(4000, "4,000")
 }
 
 func TestRefusalNamesTheLimitsOfBlocks(t *testing.T) {

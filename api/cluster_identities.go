@@ -68,6 +68,9 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 		Id: given.GetId(), Class: given.GetClass(), Tenant: given.GetTenant(), Agent: given.GetAgent(), Process: given.GetProcess(), Name: given.GetName(),
 	}
 	r, err := c.replica.decideForAll(ctx, &fsmpb.Access{Op: &fsmpb.Access_IdentityAdd{IdentityAdd: &fsmpb.IdentityAdd{Rule: rule}}})
+	if r.GetReason() == fsmpb.Reason_REASON_LIST_FULL {
+		return nil, errRulesFull(c.replica.state())
+	}
 	if err != nil {
 		return nil, err
 	}

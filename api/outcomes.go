@@ -21,12 +21,9 @@ func OutcomeError(r *fsmpb.Result) error {
 	return cmp.Or(reasonRefusals[r.GetReason()], outcomeRefusals[r.GetOutcome()], errInternal)
 }
 
-// outcomeError is OutcomeError with a denial or a full list worded for the call. The wording depends only on the method, so a
+// outcomeError is OutcomeError with a denial worded for the call. The wording depends only on the method, so a
 // canary reads like any other denial.
 func (c *call) outcomeError(r *fsmpb.Result) error {
-	if r.GetReason() == fsmpb.Reason_REASON_LIST_FULL && fullLists[c.method.audited] != nil {
-		return fullLists[c.method.audited]
-	}
 	err := OutcomeError(r)
 	if err != nil && refusalOf(err) == errDenied {
 		return cmp.Or(denials[c.method.audited], errDenied)

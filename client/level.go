@@ -12,3 +12,9 @@ import (
 func (c *Client) FinishUpgrade(ctx context.Context) (*hexrv1.FinishUpgradeResponse, error) {
 	return c.cluster().FinishUpgrade(ctx, &hexrv1.FinishUpgradeRequest{})
 }
+
+// RequireLevel returns ErrPrecondition, with the steps that an operator must take, if the cluster is below a feature level.
+func (c *Client) RequireLevel(ctx context.Context, level uint32) error {
+	_, err := c.cluster().RequireLevel(ctx, &hexrv1.RequireLevelRequest{Level: level})
+	return err
+}

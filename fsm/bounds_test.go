@@ -22,7 +22,7 @@ import (
 const (
 	mostBlocks   = 10_000
 	mostTokens   = 1_000
-	mostRules    = 1_000
+	mostRules    = 4_000
 	mostRefused  = 100
 	mostMembers  = 64
 	mostAdmitted = 4_096
@@ -253,6 +253,7 @@ func greedyOperator(b bench) {
 	rule := func(i int) *fsmpb.Access {
 		return identityAdd(&fsmpb.IdentityRule{Id: longID("rule", i), Class: "agent", Tenant: word(i), Agent: word(i), Process: word(i)})
 	}
+	b.One(operID, raise(4, uint32(len(b.State().EveryJoin()))), ok)
 	var rules []*fsmpb.Access
 	for i := range mostRules {
 		rules = append(rules, b.Access(operID, rule(i)))

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -55,13 +54,13 @@ func (st *State) parseCaller(id string) (Caller, error) {
 // Trusts reports whether callers of a trust domain can be known at all: it is the cluster's
 // own, or a rule names it.
 func (st *State) Trusts(trustDomain string) bool {
-	return trustDomain == st.TrustDomain || slices.ContainsFunc(st.Identities.GetRules(), func(r *fsmpb.IdentityRule) bool {
-		return strings.HasPrefix(r.GetId(), scheme+trustDomain+"/")
-	})
+	rules, prefix := st.Identities.GetRules(), scheme+trustDomain+"/"
+	first, _ := findRule(rules, prefix)
+	return trustDomain == st.TrustDomain || first < len(rules) && strings.HasPrefix(rules[first].GetId(), prefix)
 }
 
 // patternsFor returns the patterns that may match an ID: those that equal it up to their first wildcard. Rules are sorted, so a binary
-// search finds them, and an access need not look at all 1,000.
+// search finds them, and an access need not look at them all.
 func patternsFor(id string, rules []*fsmpb.IdentityRule) (found []*fsmpb.IdentityRule) {
 	for at := range len(id) {
 		if id[at] != '/' {

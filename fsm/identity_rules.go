@@ -16,9 +16,16 @@ const (
 	// MaxID bounds the SPIFFE IDs that rules can be for: each fits into an audit row's detail, with what it is taken for.
 	MaxID = audit.MaxDetail / 2
 
-	maxIdentityRules = 1000
-	maxRefused       = 100 // identities that are remembered
+	maxRefused = 100 // identities that are remembered
 )
+
+// MaxIdentityRules returns how many rules the cluster can hold at its feature level.
+func (st *State) MaxIdentityRules() int {
+	if st.Level < 4 {
+		return 1000
+	}
+	return 4000
+}
 
 // checkRule returns an error that says what is wrong with a rule.
 func (st *State) checkRule(r *fsmpb.IdentityRule) error {
@@ -45,7 +52,7 @@ func (st *State) checkRule(r *fsmpb.IdentityRule) error {
 	if err := st.checkIssuerRule(r.GetId(), r); err != nil {
 		return err
 	}
-	return st.checkOverlap(segments)
+	return st.checkOverlap(r.GetId())
 }
 
 // checkParts: each part of what the ID is taken for comes either from the ID or from the rule.
@@ -85,10 +92,14 @@ func checkParts(r *fsmpb.IdentityRule, class Class, segments []string) error {
 
 // checkOverlap refuses a rule if an ID could fit it and another one, unless exactly one of them
 // is a pattern: so the order of rules never matters.
-func (st *State) checkOverlap(segments []string) error {
+func (st *State) checkOverlap(id string) error {
+	segments := splitID(id)
+	pattern := isPattern(segments)
 	for _, other := range st.Identities.GetRules() {
-		theirs := splitID(other.GetId())
-		if isPattern(segments) == isPattern(theirs) && overlap(segments, theirs) {
+		if !pattern && other.GetId() != id { // most rules are exact, and splitting each of them is slow
+			continue
+		}
+		if theirs := splitID(other.GetId()); pattern == isPattern(theirs) && overlap(segments, theirs) {
 			return fmt.Errorf("rule %d, %s, is for some of the same IDs: remove it, or make one of them narrower", other.GetNumber(), other.GetId())
 		}
 	}
@@ -141,7 +152,7 @@ func (x *access) identityAdd(op *fsmpb.IdentityAdd) *fsmpb.Result {
 		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: "rule: " + err.Error()}
 	}
 	x.detail += " as " + describeRule(r)
-	if len(x.st.Identities.GetRules()) >= maxIdentityRules {
+	if len(x.st.Identities.GetRules()) >= x.st.MaxIdentityRules() {
 		return because(overQuota(), fsmpb.Reason_REASON_LIST_FULL)
 	}
 	if r.GetClass() == ClassAgent.String() && r.GetProcess() == "" && !strings.Contains(r.GetId(), processSegment) {

@@ -150,15 +150,28 @@ func TestRemovedRuleMakesNoAgent(t *testing.T) {
 	b.One(pod, get("k", "", 0), blocked)
 }
 
-// BenchmarkCaller is what each access costs beside 1,000 rules.
-func BenchmarkCaller(b *testing.B) {
-	c := newCluster(b)
-	for i := range 999 {
-		c.One(operID, identityAdd(&fsmpb.IdentityRule{Id: fmt.Sprintf("spiffe://hexr.cloud/ns/n%d/sa/{agent}", i), Class: "agent", Tenant: "acme"}), ok)
-	}
-	for b.Loop() {
-		if _, err := c.State().Caller("spiffe://hexr.cloud/ns/n998/sa/bot"); err != nil {
-			b.Fatal(err)
+// BenchmarkRules is what a person's get and a stranger's refusal cost the state machine, beside many rules.
+func BenchmarkRules(b *testing.B) {
+	for _, rules := range []int{1000, 4000} {
+		c := loginCluster(b)
+		c.One(operID, raise(4, 2), ok)
+		c.One(nodeID, peopleAdd("acme.com"), ok)
+		c.One(provID, put("k", agentScope, "v"), ok)
+		person := func(i int) string { return fmt.Sprintf("spiffe://hexr.cloud/oidc/x/sub/%d/agent/acme/bot/main", i) }
+		for i := range rules - len(c.State().Identities.GetRules()) {
+			c.admit(&fsmpb.IdentityRule{Id: person(i), Class: "agent", Tenant: "acme", Agent: "bot", Process: "main"}, ok)
 		}
+		b.Run(fmt.Sprint("get/", rules), func(b *testing.B) {
+			for b.Loop() {
+				c.One(person(500), get("k", "", 0), ok)
+			}
+		})
+		b.Run(fmt.Sprint("stranger/", rules), func(b *testing.B) {
+			for id := person(rules); b.Loop(); {
+				if _, err := c.State().Caller(id); err == nil {
+					b.Fatal("a stranger is admitted")
+				}
+			}
+		})
 	}
 }

@@ -44,7 +44,7 @@ func (b bench) admit(r *fsmpb.IdentityRule, want fsmpb.Outcome) {
 }
 
 // loginCluster has the members n1 and n2, and an issuer x with the key k1 whose callers are agents.
-func loginCluster(t *testing.T) bench {
+func loginCluster(t testing.TB) bench {
 	b := keyCluster(t)
 	b.Configure("n1", "n2")
 	b.One(operID, raise(1, 2), ok)

@@ -10,17 +10,15 @@ import (
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
-// PeopleAsAgentsLevel is the feature level from which a rule can make a person an agent.
-const PeopleAsAgentsLevel = 4
-
 const maxEmailDomains = 16
 
-// checkPersonRule admits a person's ID only by an exact rule, and only as the class that the ID ends with.
+// checkPersonRule admits a person's ID only by an exact rule, and only as the class that the ID ends with. A pattern would let
+// a person invent IDs, and so escape a block.
 func (st *State) checkPersonRule(id string, r *fsmpb.IdentityRule) error {
 	_, class, ok := oidcid.ParsePerson(id)
 	matches := ok && r.GetId() == id && class == path.Join(r.GetClass(), r.GetTenant(), r.GetAgent(), r.GetProcess())
 	switch {
-	case st.Level < PeopleAsAgentsLevel && (!matches || r.GetClass() == ClassAgent.String()):
+	case st.Level < 4 && (!matches || r.GetClass() == ClassAgent.String()):
 		return errors.New("a person can only be an operator, an auditor or a provisioner: use `hexrd user add`")
 	case !matches:
 		return errors.New("a person's rule needs a whole ID that ends with the rule's class and names: use `hexrd user add`")
@@ -28,8 +26,10 @@ func (st *State) checkPersonRule(id string, r *fsmpb.IdentityRule) error {
 	return nil
 }
 
-// ClassesOf returns the sorted classes that rules give a person, such as provisioner/TENANT. id is the person's ID without a class.
-func (st *State) ClassesOf(id string) (classes []string) {
+// ClassesOf returns the classes that rules give a person, such as provisioner/TENANT. id is the person's ID without a class.
+// They are sorted, but an agent's roles come last, so that getting a role never changes the class that a person has by default.
+func (st *State) ClassesOf(id string) []string {
+	var classes, roles []string
 	rules := st.Identities.GetRules()
 	first, _ := findRule(rules, id+"/")
 	for _, r := range rules[first:] {
@@ -37,11 +37,15 @@ func (st *State) ClassesOf(id string) (classes []string) {
 		if !theirs {
 			break
 		}
-		if st.checkPersonRule(r.GetId(), r) == nil {
+		switch {
+		case st.checkPersonRule(r.GetId(), r) != nil:
+		case r.GetClass() == ClassAgent.String():
+			roles = append(roles, class)
+		default:
 			classes = append(classes, class)
 		}
 	}
-	return classes
+	return append(classes, roles...)
 }
 
 // validSignIn requires the field sign_in for the kind people, which is what keeps that kind out of the log below level 2.

@@ -224,3 +224,16 @@ func TestNoRefreshTokenOutlivesLogout(t *testing.T) {
 		}
 	}
 }
+
+func TestRolesOfAPerson(t *testing.T) {
+	testpace.Costly(t)
+	_, operator, ann := startCompany(t)
+	for _, wrong := range []string{"team", "team/*", "'team/shop/{process}'", "team/shop/main/more", "team/../main", "--operator"} {
+		operator.want("hexrd user add ann@acme.com --agent "+wrong, exit.Usage, "--agent takes TENANT/AGENT")
+	}
+	operator.want("hexrd user add ann@acme.com --agent team/shop --agent team/shop/main,team/shop/writer,team/shop/reader,team/shopper", 0, "")
+	ann.want(firstLogin, 0, "signed in as ann@acme.com")
+	operator.want("hexrd user remove ann@acme.com --agent team/shop/reader", 0, "no longer agent/team/shop/reader\n")
+	operator.want("hexrd user remove ann@acme.com --agent team/shop", 0, "no longer agent/team/shop/main or agent/team/shop/writer\n")
+	operator.want("hexrd user list", 0, "sso +agent/team/shopper/main\n")
+}

@@ -22,7 +22,7 @@ func newUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "user", Short: "Manage the people who can sign in",
 		Long: `Manage the people who can use 'hexrd login'. Name a person by email address, or as sub:SUBJECT if
-the provider verifies no address in its --email-domain. Each class of a person is one identity rule.`,
+the provider verifies no address in its --email-domain. Each class or role of a person is one identity rule.`,
 	}
 	cmd.AddCommand(newUserAddCommand(), clientCommand("list", "List the people and their classes", cobra.NoArgs, listUsers), newUserRemoveCommand())
 	return cmd
@@ -40,7 +40,7 @@ type userFlags struct {
 func (u *userFlags) addTo(cmd *cobra.Command) *cobra.Command {
 	u.cmd = cmd
 	f := cmd.Flags()
-	f.StringSliceVar(&u.agent, "agent", nil, "runs programs as this `TENANT/AGENT[/ROLE]`; the default role is main; can be repeated")
+	f.StringSliceVar(&u.agent, "agent", nil, "runs programs as this `TENANT/AGENT[/ROLE]`; can be repeated")
 	f.StringSliceVar(&u.provisioner, "provisioner", nil, "stores the secrets of this `tenant`; can be repeated")
 	f.StringSliceVar(&u.auditor, "auditor", nil, "reads the audit rows of this `tenant`; can be repeated")
 	f.BoolVar(&u.auditorAll, "auditor-all", false, "reads the whole audit log")
@@ -65,11 +65,10 @@ func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ err
 		}
 	}
 	for _, text := range u.agent {
-		role, ok := oidcid.ParseRole(text)
-		if !ok || strings.HasPrefix(text, "--") {
+		if _, ok := oidcid.ParseRole(text); !ok || strings.HasPrefix(text, "--") {
 			return p, nil, exit.Usagef("--agent takes TENANT/AGENT or TENANT/AGENT/ROLE, such as team/shop. A pattern is not allowed")
 		}
-		classes = append(classes, role.Class())
+		classes = append(classes, "agent/"+text)
 	}
 	if u.operator {
 		classes = append(classes, "operator")
@@ -84,6 +83,8 @@ func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ err
 func newUserAddCommand() *cobra.Command {
 	var u userFlags
 	cmd := u.addTo(clientCommand("add PERSON", "Add a person, or give them more classes", cobra.ExactArgs(1), u.add))
+	cmd.Long = `Add a person, or give them more classes. With --agent, the person can run programs as that agent, with
+'hexrd run --as'. --agent TENANT/AGENT gives the role main, and each further role needs its own --agent.`
 	cmd.Example = "  hexrd user add ann@acme.com --provisioner acme --auditor acme\n  hexrd user add bob@acme.com --agent team/shop"
 	return cmd
 }
@@ -95,6 +96,11 @@ func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []
 	}
 	if len(classes) == 0 {
 		return exit.Usagef("give at least one of --agent, --provisioner, --auditor, --auditor-all and --operator")
+	}
+	if len(u.agent) > 0 { // below that level, the cluster would refuse the rule without saying what to do
+		if err := c.RequireLevel(ctx, 4); err != nil {
+			return err
+		}
 	}
 	d, err := people.Read(ctx, c)
 	if err != nil {
@@ -135,7 +141,9 @@ func newUserRemoveCommand() *cobra.Command {
 	var u userFlags
 	cmd := u.addTo(clientCommand("remove PERSON", "Remove a person, or only the given classes; access ends within seconds", cobra.ExactArgs(1), u.remove))
 	cmd.Long = `Remove a person, or only the given classes. Their own access ends within seconds, but the identity
-rules, people and join tokens that they added still work. The audit log lists those.`
+rules, people and join tokens that they added still work. The audit log lists those.
+
+--agent TENANT/AGENT removes all of the person's roles in that agent.`
 	return cmd
 }
 

@@ -21,7 +21,7 @@ func ParseRole(text string) (r Role, ok bool) {
 	return Role{parts[1], parts[2], cmp.Or(parts[3], "main")}, true
 }
 
-// RoleOf is the inverse of Class. It reports false for a person's other classes.
+// RoleOf is ParseRole for a class, which starts with agent/. It reports false for a person's other classes.
 func RoleOf(class string) (r Role, ok bool) {
 	text, isAgent := strings.CutPrefix(class, "agent/")
 	if !isAgent {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -71,11 +72,15 @@ func (u *User) give(p oidcid.Person, class string) {
 	u.Classes, u.IDs = append(u.Classes, class), append(u.IDs, p.ID(class))
 }
 
-// Add gives a person the classes that they lack, so it can be repeated after a failure.
+// Add gives a person the classes that they lack, so it can be repeated after a failure. The class agent/TENANT/AGENT stands for
+// that agent's role main.
 func (d *Directory) Add(ctx context.Context, p oidcid.Person, classes []string) (*User, error) {
 	p.TrustDomain = hexrv1.SplitID(d.self).TrustDomain
 	u := d.user(p)
 	for _, class := range classes {
+		if role, ok := oidcid.RoleOf(class); ok {
+			class = role.Class()
+		}
 		if slices.Contains(u.Classes, class) {
 			continue
 		}
@@ -107,11 +112,16 @@ func ruleName(p oidcid.Person) string {
 }
 
 // Remove takes classes from a person, and returns those that they had. No classes means all, and no issuer means every provider.
+// The class agent/TENANT/AGENT stands for all roles of that agent.
 func (d *Directory) Remove(ctx context.Context, p oidcid.Person, classes []string) (removed []string, _ error) {
+	named := func(class string) bool {
+		_, isRole := oidcid.RoleOf(class)
+		return len(classes) == 0 || slices.Contains(classes, class) || isRole && slices.Contains(classes, path.Dir(class))
+	}
 	var ids []string
 	for _, u := range d.Users {
 		for i, class := range u.Classes {
-			if u.Name == p.String() && (p.Issuer == "" || p.Issuer == u.Provider) && (len(classes) == 0 || slices.Contains(classes, class)) {
+			if u.Name == p.String() && (p.Issuer == "" || p.Issuer == u.Provider) && named(class) {
 				ids, removed = append(ids, u.IDs[i]), append(removed, class)
 			}
 		}
