@@ -17,7 +17,6 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -42,9 +41,6 @@ func TestStoredAuditIndex(t *testing.T) {
 // TestAuditIndexInTurns: the released program and this one write one store in turns, and exchange snapshots of it. Both command
 // lines get from both nodes what a full scan finds.
 func TestAuditIndexInTurns(t *testing.T) {
-	if releasedLevel(t) != int(fsm.MaxLevel()) {
-		t.Skip("the release cannot open a cluster that this version initializes")
-	}
 	t.Parallel()
 	n1 := startLastWeek(t)
 	h := newAuditHistory(clusterOf(n1))
@@ -89,10 +85,11 @@ func TestAuditIndexInTurns(t *testing.T) {
 func startLastWeek(t *testing.T) *node {
 	n := newNode(t, testcluster.NewAuthority(t), "n1")
 	n.env = append(n.env, "HEXRD_FAULT_CLOCK="+writeFile(t, "-192h")) // only the test build reads it
-	n.launch(variable(t, "HEXRD_TEST_BIN"))
+	n.launch(variable(t, "HEXRD_LAST_RELEASE_TEST_BIN"))              // so that the cluster has that release's feature level
 	n.await("n1 to listen", func() bool { return strings.Contains(n.output(), "hexrd init") })
 	clusterOf(n).run(current(t), operator, "init", "--addr", n.addr)
 	n.await("n1 to be ready", n.ready)
+	n.restart(variable(t, "HEXRD_TEST_BIN"))
 	return n
 }
 

@@ -4,9 +4,9 @@ package compat
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -17,13 +17,14 @@ func TestNodesJoinAcrossVersions(t *testing.T) {
 	joinAndLead(c, nodes, current(t), released(t))
 }
 
-func TestReleasedNodeJoinsANewCluster(t *testing.T) {
+// TestReleasedNodeCannotJoinANewCluster: a new cluster starts at a feature level that the last release lacks.
+func TestReleasedNodeCannotJoinANewCluster(t *testing.T) {
 	t.Parallel()
-	if releasedLevel(t) < int(fsm.MaxLevel()) {
-		t.Skip("a new cluster has a feature level that this release lacks")
-	}
 	c, nodes := startCluster(t, current(t), 1)
-	joinAndLead(c, nodes, released(t))
+	n := invite(c, nodes[0].ca, "n2")
+	n.launch(released(t))
+	n.await("the refusal", func() bool { return strings.Contains(n.output(), "upgrade hexrd on it") })
+	n.restart(current(t))
 }
 
 // joinAndLead adds a node for each program under load, and makes it the leader before the next one joins.
