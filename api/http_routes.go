@@ -97,6 +97,7 @@ var secretRoutes = map[string]map[string]route{
 	":versions": {"GET": {method: hexrv1.Vault_Versions_FullMethodName, decode: decodeAs[hexrv1.VersionsRequest]("path")}},
 	":undelete": {"POST": {method: hexrv1.Vault_Undelete_FullMethodName, decode: decodeUndelete}},
 	":rollback": {"POST": {method: hexrv1.Vault_Rollback_FullMethodName, decode: decodeRollback}},
+	":copy":     {"POST": {method: hexrv1.Vault_Copy_FullMethodName, decode: decodeAs[hexrv1.CopyRequest]("path")}},
 	":limit":    {"POST": {method: hexrv1.Vault_SetLimit_FullMethodName, decode: decodeAs[hexrv1.SetLimitRequest]("path")}},
 	":request":  {"POST": {method: hexrv1.Vault_RequestSecret_FullMethodName, decode: decodeAs[hexrv1.RequestSecretRequest]("path")}},
 	":deny":     {"POST": {method: hexrv1.Vault_DenyRequest_FullMethodName, decode: decodeAs[hexrv1.DenyRequestRequest]("path")}},

@@ -81,6 +81,7 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Vault_Delete_FullMethodName, audit.OpDelete, unary(s.vault.Delete)),
 		audited(hexrv1.Vault_Undelete_FullMethodName, audit.OpUndelete, unary(s.vault.Undelete)),
 		audited(hexrv1.Vault_Rollback_FullMethodName, audit.OpPut, unary(s.vault.Rollback)),
+		{hexrv1.Vault_Copy_FullMethodName, []fsm.Class{fsm.ClassOperator}, audit.OpPut, unary(s.vault.Copy)},
 		audited(hexrv1.Vault_Destroy_FullMethodName, audit.OpDestroy, unary(s.vault.Destroy)),
 		audited(hexrv1.Vault_Describe_FullMethodName, audit.OpDescribe, unary(s.vault.Describe)),
 		audited(hexrv1.Vault_Versions_FullMethodName, audit.OpVersions, unary(s.vault.Versions)),

@@ -253,6 +253,47 @@ paths:
                   expires_at: {type: string, format: date-time}
                   binding: {$ref: "#/components/schemas/Binding"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/secrets/{path}:copy:
+    parameters:
+      - {$ref: "#/components/parameters/path"}
+    post:
+      operationId: copy
+      description: >-
+        For operators. Creates a secret from the current version of this one, in the same tenant, with its binding, limit, metadata
+        and expiry. Fails with DESTINATION_EXISTS instead of replacing anything.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [scope]
+              properties:
+                scope: {type: string}
+                to_path: {type: string, description: "By default, the same path."}
+                to_scope: {type: string, description: "By default, the same scope."}
+      responses:
+        "200":
+          description: The copy.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [path, version, scope, replayed, source_version]
+                properties:
+                  path: {type: string}
+                  version: {type: integer}
+                  scope: {type: string}
+                  replayed: {type: boolean}
+                  source_version: {type: integer}
+                  expires_at: {type: string, format: date-time}
+                  binding: {$ref: "#/components/schemas/Binding"}
+                  limit: {$ref: "#/components/schemas/Limit"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/secrets/{path}:limit:
     parameters:
       - {$ref: "#/components/parameters/path"}

@@ -198,6 +198,22 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 			"then use `hexrd rollback --version`. A version that was readable, or was replaced before feature level 2, must be put again"),
 	fsmpb.Reason_REASON_ROLLBACK_OF_GRANT: invalid("this secret is an OAuth grant, and a provider may revoke it if it sees an earlier refresh token: replace it with `hexrd connect`"),
 
+	fsmpb.Reason_REASON_COPY_ACROSS_TENANTS: errDenied.With("a copy must stay in its tenant: ask a provisioner of the other tenant to store the value with `hexrd put`"),
+	fsmpb.Reason_REASON_NO_SOURCE: errNotFound.With("this scope has no such secret, or it is deleted, destroyed or expired. " +
+		"A copy looks only in the scope that it names: `hexrd list --all-scopes --deleted --tenant TENANT` shows the others"),
+	fsmpb.Reason_REASON_COPY_OF_GRANT: invalid("this secret is an OAuth grant, and a provider may revoke it if two copies use one refresh token: " +
+		"run `hexrd connect` for the destination"),
+	fsmpb.Reason_REASON_COPY_OF_ROLE: invalid("this secret is a cloud role, and the cloud must be told which agents to trust: " +
+		"run `hexrd cloud put` for the destination"),
+	fsmpb.Reason_REASON_COPY_OF_CANARY: invalid("this secret is a canary: store a new one at the destination with `hexrd put --canary`"),
+	fsmpb.Reason_REASON_COPY_TOO_LARGE: refusal.New(codes.InvalidArgument, "VALUE_TOO_LARGE",
+		"the value is larger than the cluster's present limit: raise that with `hexrd settings set value_max_bytes`"),
+	fsmpb.Reason_REASON_DESTINATION_EXISTS: refusal.New(codes.Aborted, "DESTINATION_EXISTS",
+		"the destination has a secret, a deleted secret or a leftover binding, and a copy replaces nothing: choose another path, or destroy that first"),
+	fsmpb.Reason_REASON_SHADOWS_HIDDEN: refusal.New(codes.FailedPrecondition, "SHADOWS_HIDDEN",
+		"this secret is readable, and agents would get its copy instead of the hidden key at that path in a broader scope: choose another path"),
+	fsmpb.Reason_REASON_CHANGED_MEANWHILE: errConflict.With("the source or the destination changed during the copy, so nothing was copied: try again"),
+
 	fsmpb.Reason_REASON_BROKER_TOO_OLD: refusal.New(codes.FailedPrecondition, "BROKER_TOO_OLD",
 		"this broker would ignore an option of the secret's binding (--path, --also-bearer, sslrootcert or require_auth): upgrade the broker"),
 

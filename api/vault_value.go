@@ -39,23 +39,34 @@ func (v values) seal(c *call, s secretToWrite, value seal.Plaintext) ([]byte, er
 	return keys.SealValue(seal.ValueContext{Cluster: keys.ClusterID(), Record: record[:], RequestID: c.requestID}, value)
 }
 
-// open opens a value that the log has granted. First it checks once more that the caller may read the
-// scope, that its identity still holds, and that these are the bytes that the log decided on.
+// open opens a value that the log has granted. First it checks once more that the caller may read the scope.
 func (v values) open(c *call, secret *fsmpb.Secret) (*hexrv1.GetResponse, error) {
 	scope, err := fsm.ParseScope(c.caller, secret.GetScope())
 	if err != nil || !fsm.MayRead(c.caller, scope) {
 		return nil, errDenied
 	}
-	if err := v.replica.checkCaller(c); err != nil {
+	value, err := v.decrypt(c, scope, secret)
+	if err != nil {
 		return nil, err
 	}
+	return &hexrv1.GetResponse{
+		Path: secret.GetPath(), Value: value.Reveal(), Version: secret.GetVersion(), Scope: secret.GetScope(),
+		Metadata: secret.GetLabels(), CreatedAt: timestamp(secret.GetCreatedAt()), Object: secret.GetObject(),
+	}, nil
+}
+
+// decrypt first checks that the caller's identity still holds, and that these are the bytes that the log decided on.
+func (v values) decrypt(c *call, scope fsm.Scope, secret *fsmpb.Secret) (none seal.Plaintext, _ error) {
+	if err := v.replica.checkCaller(c); err != nil {
+		return none, err
+	}
 	if len(secret.GetSealed()) == 0 { // the entry released too much
-		return nil, errNotSent
+		return none, errNotSent
 	}
 	digest := seal.Digest(secret.GetSealed())
 	if subtle.ConstantTimeCompare(digest[:], secret.GetDigest()) != 1 || len(secret.GetRequestId()) != 16 {
 		v.log.Error("stored value does not match its digest; check the leader's disk")
-		return nil, errCorrupt
+		return none, errCorrupt
 	}
 	keys := v.replica.Keys()
 	record := fsm.RecordKey(keys, scope, fsm.Path(secret.GetPath()))
@@ -64,14 +75,11 @@ func (v values) open(c *call, secret *fsmpb.Secret) (*hexrv1.GetResponse, error)
 	}, secret.GetSealed())
 	if errors.Is(err, seal.ErrNoKey) {
 		v.log.Error("stored value is encrypted with a key that this node lacks; fetching it from peers")
-		return nil, errNoKey
+		return none, errNoKey
 	}
 	if err != nil {
 		v.log.Error("stored value cannot be decrypted; check the leader's disk and this node's keyring")
-		return nil, errCorrupt
+		return none, errCorrupt
 	}
-	return &hexrv1.GetResponse{
-		Path: secret.GetPath(), Value: value.Reveal(), Version: secret.GetVersion(), Scope: secret.GetScope(),
-		Metadata: secret.GetLabels(), CreatedAt: timestamp(secret.GetCreatedAt()), Object: secret.GetObject(),
-	}, nil
+	return value, nil
 }

@@ -44,7 +44,7 @@
 //   - To read several secrets at once: [Client.BatchGet], or [Client.Inject], which fills a struct.
 //   - To read only metadata: [Client.List], [Client.Describe], [Client.Exists] and [Client.Versions].
 //   - To notice changes: [Client.Watch].
-//   - To write: [Client.Put], [Client.Rotate], [Client.SetRotation] and [Client.Rollback].
+//   - To write: [Client.Put], [Client.Rotate], [Client.SetRotation] and [Client.Rollback]. An operator has [Client.Copy].
 //   - To remove: [Client.Delete], [Client.Undelete] and [Client.Destroy].
 //   - To ask a person for a missing secret: [Client.RequestSecret] and [Client.AwaitAnswer].
 //   - To get a token for a cloud: [Client.IssueToken].

@@ -17,6 +17,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if use := a.GetUse(); use != nil && x.detail == "" { // refused early, as a blocked agent is
 		x.detail = requestOf(use)
 	}
+	if op := a.GetCopy(); op != nil && x.detail == "" {
+		x.detail = x.copyDetail(op)
+	}
 	if a.GetLogin() != nil && x.detail == "" {
 		x.detail = "login"
 	}

@@ -258,6 +258,24 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.MemberAnnounce.audit_key": 3,
 
 	// Copies
+	"hexr.fsm.v1.Access.copy":                4,
+	"hexr.fsm.v1.Copy.path":                  4,
+	"hexr.fsm.v1.Copy.scope":                 4,
+	"hexr.fsm.v1.Copy.source_path":           4,
+	"hexr.fsm.v1.Copy.source_scope":          4,
+	"hexr.fsm.v1.Copy.source_version":        4,
+	"hexr.fsm.v1.Copy.sealed":                4,
+	"hexr.fsm.v1.Describe.copy_path":         4,
+	"hexr.fsm.v1.Describe.copy_scope":        4,
+	"hexr.fsm.v1.REASON_COPY_ACROSS_TENANTS": 4,
+	"hexr.fsm.v1.REASON_NO_SOURCE":           4,
+	"hexr.fsm.v1.REASON_COPY_OF_GRANT":       4,
+	"hexr.fsm.v1.REASON_COPY_OF_ROLE":        4,
+	"hexr.fsm.v1.REASON_COPY_OF_CANARY":      4,
+	"hexr.fsm.v1.REASON_COPY_TOO_LARGE":      4,
+	"hexr.fsm.v1.REASON_DESTINATION_EXISTS":  4,
+	"hexr.fsm.v1.REASON_SHADOWS_HIDDEN":      4,
+	"hexr.fsm.v1.REASON_CHANGED_MEANWHILE":   4,
 
 	// Closed epochs
 

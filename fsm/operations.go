@@ -92,6 +92,7 @@ var operations = map[protoreflect.Name]operation{
 	"renew_begin":   {audit.OpRotateBegin, agents, false, validateRenewBegin, on((*fsmpb.Access).GetRenewBegin, (*access).renewBegin)},
 	"renew_commit":  {audit.OpRotateCommit, []Class{ClassBroker}, false, validateRenewCommit, on((*fsmpb.Access).GetRenewCommit, (*access).renewCommit)},
 	"rollback":      {audit.OpPut, writers, false, validateChange, on((*fsmpb.Access).GetRollback, (*access).rollback)},
+	"copy":          {audit.OpPut, operators, false, validateCopy, on((*fsmpb.Access).GetCopy, (*access).copy)},
 	"oidc_add":      {audit.OpIdentityAdd, nodes, false, validateOIDCAdd, on((*fsmpb.Access).GetOidcAdd, (*access).oidcAdd)},
 	"oidc_remove":   {audit.OpIdentityRemove, operators, false, validateOIDCRemove, on((*fsmpb.Access).GetOidcRemove, (*access).oidcRemove)},
 	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},

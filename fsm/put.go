@@ -74,6 +74,11 @@ func (x *access) mayChange(r *record) bool {
 	return x.caller.Class == ClassProvisioner || !provided
 }
 
+// provisions reports whether the caller's write counts as a provisioner's. An operator's only write is a copy.
+func (x *access) provisions() bool {
+	return x.caller.Class == ClassProvisioner || x.caller.Class == ClassOperator
+}
+
 func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb.Result {
 	if op.GetSize() > x.st.Settings.GetValueMaxBytes() {
 		return invalid()
@@ -146,7 +151,7 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 	if r.head == nil {
 		r.head = &fsmpb.Head{Path: r.path, Scope: r.scope.String()}
 	}
-	if rot := r.head.GetRotation(); rot != nil && !rot.GetByProvisioner() && x.caller.Class == ClassProvisioner {
+	if rot := r.head.GetRotation(); rot != nil && !rot.GetByProvisioner() && x.provisions() {
 		x.dropPending(r) // the agent or broker may not finish any more, so its lease must not hold up the provisioner's
 		r.head.Rotation = nil
 	}
@@ -161,7 +166,7 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 	if op.GetTtl() != 0 {
 		x.endVersion(r, v, x.st.Time+op.GetTtl())
 	}
-	r.head.ByProvisioner = x.caller.Class == ClassProvisioner
+	r.head.ByProvisioner = x.provisions()
 	switch {
 	case op.GetRole() != nil: // it has no value to rotate
 		r.head.Period = 0

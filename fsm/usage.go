@@ -47,7 +47,7 @@ func (x *access) withinQuota(s Scope, secrets, bytes uint64) bool {
 		x.t.Get(TableUsage, key, &u)
 		return (secrets == 0 || u.GetSecrets()+secrets <= maxSecrets) && u.GetBytes()+bytes <= maxBytes
 	}
-	if agent != nil && x.caller.Class != ClassProvisioner && !fits(agent, x.st.Settings.GetAgentSecretsMax(), x.st.Settings.GetAgentBytesMax()) {
+	if agent != nil && !x.provisions() && !fits(agent, x.st.Settings.GetAgentSecretsMax(), x.st.Settings.GetAgentBytesMax()) {
 		return false
 	}
 	return fits(tenant, x.st.Settings.GetTenantSecretsMax(), x.st.Settings.GetTenantBytesMax())

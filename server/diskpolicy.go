@@ -10,7 +10,7 @@ import (
 // fsmpb.Access.op. The audit's operations would not do as keys, because unrelated accesses share one.
 var allowedUntil = map[protoreflect.Name]space{
 	// What stores more than its audit row, or can wait.
-	"put": spaceWarning, "rollback": spaceWarning, "set_client_secret": spaceWarning,
+	"put": spaceWarning, "rollback": spaceWarning, "copy": spaceWarning, "set_client_secret": spaceWarning,
 	"rotate_begin": spaceWarning, "rotate_stage": spaceWarning, "rotate_schedule": spaceWarning,
 	"request_secret": spaceWarning, "deny_request": spaceWarning, "key_rewrap": spaceWarning, "recover": spaceWarning,
 

@@ -37,7 +37,7 @@ func scopedCommand(use, short string, args cobra.PositionalArgs,
 // withScope is withClient for a command with the scope flags.
 func withScope(cmd *cobra.Command, do func(ctx context.Context, c *client.Client, scope string) error) error {
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		scope, err := scopeOf(ctx, cmd, c)
+		scope, err := scopeOf(ctx, cmd, c, "")
 		if err != nil {
 			return err
 		}

@@ -26,15 +26,16 @@ func addScopeFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive(scopeFlags...)
 }
 
-func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string, error) {
-	get := func(name string) string { return cmd.Flag(name).Value.String() }
+// scopeOf returns the scope that the scope flags name. Their names start with prefix, which is "to-" for a copy's destination.
+func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client, prefix string) (string, error) {
+	get := func(name string) string { return cmd.Flag(prefix + name).Value.String() }
 	short := get("tenant")
 	if strings.Contains(short, "/") {
-		return "", exit.Usagef("--tenant takes only a tenant name; use --agent for TENANT/AGENT")
+		return "", exit.Usagef("--%stenant takes only a tenant name; use --%[1]sagent for TENANT/AGENT", prefix)
 	}
 	if a := get("agent"); a != "" {
 		if strings.Count(a, "/") != 1 {
-			return "", exit.Usagef("--agent: use TENANT/AGENT")
+			return "", exit.Usagef("--%sagent: use TENANT/AGENT", prefix)
 		}
 		short = a
 	}

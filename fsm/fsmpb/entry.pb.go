@@ -261,6 +261,16 @@ const (
 	Reason_REASON_NO_EARLIER_VERSION Reason = 90
 	Reason_REASON_BINDING_CHANGED    Reason = 91
 	Reason_REASON_ROLLBACK_OF_GRANT  Reason = 92
+	// Copies
+	Reason_REASON_COPY_ACROSS_TENANTS Reason = 120
+	Reason_REASON_NO_SOURCE           Reason = 121
+	Reason_REASON_COPY_OF_GRANT       Reason = 122
+	Reason_REASON_COPY_OF_ROLE        Reason = 123
+	Reason_REASON_COPY_OF_CANARY      Reason = 124
+	Reason_REASON_COPY_TOO_LARGE      Reason = 125 // value_max_bytes was lowered after the source was put
+	Reason_REASON_DESTINATION_EXISTS  Reason = 126
+	Reason_REASON_SHADOWS_HIDDEN      Reason = 127
+	Reason_REASON_CHANGED_MEANWHILE   Reason = 128 // between the describe that prepared a copy and the copy
 	// Listing all scopes
 	Reason_REASON_OWN_SCOPES_ONLY    Reason = 190
 	Reason_REASON_SCOPES_NOT_INDEXED Reason = 191
@@ -336,6 +346,15 @@ var (
 		90:  "REASON_NO_EARLIER_VERSION",
 		91:  "REASON_BINDING_CHANGED",
 		92:  "REASON_ROLLBACK_OF_GRANT",
+		120: "REASON_COPY_ACROSS_TENANTS",
+		121: "REASON_NO_SOURCE",
+		122: "REASON_COPY_OF_GRANT",
+		123: "REASON_COPY_OF_ROLE",
+		124: "REASON_COPY_OF_CANARY",
+		125: "REASON_COPY_TOO_LARGE",
+		126: "REASON_DESTINATION_EXISTS",
+		127: "REASON_SHADOWS_HIDDEN",
+		128: "REASON_CHANGED_MEANWHILE",
 		190: "REASON_OWN_SCOPES_ONLY",
 		191: "REASON_SCOPES_NOT_INDEXED",
 		100: "REASON_BROKER_TOO_OLD",
@@ -346,73 +365,82 @@ var (
 		114: "REASON_NO_READ_ONLY",
 	}
 	Reason_value = map[string]int32{
-		"REASON_NONE":               0,
-		"REASON_PROVISIONERS_ONLY":  1,
-		"REASON_PROVISIONED":        2,
-		"REASON_UNSENDABLE":         5,
-		"REASON_LOSES_BINDING":      6,
-		"REASON_LEASE_HELD":         7,
-		"REASON_LEASE_LOST":         8,
-		"REASON_PUT_MEANWHILE":      15,
-		"REASON_DELETED":            11,
-		"REASON_NOT_DELETED":        12,
-		"REASON_NOT_IN_SCOPE":       13,
-		"REASON_CURRENT_GONE":       14,
-		"REASON_REQUEST_NOT_OPEN":   3,
-		"REASON_APPROVAL_REPLACES":  4,
-		"REASON_HAS_SECRET":         9,
-		"REASON_TOO_MANY_REQUESTS":  10,
-		"REASON_HAS_CLUSTER":        20,
-		"REASON_NO_MEMBER":          21,
-		"REASON_MEMBERS_CHANGED":    22,
-		"REASON_MEMBER_EXISTS":      23,
-		"REASON_TOO_MANY_MEMBERS":   24,
-		"REASON_TOKEN_NEEDED":       25,
-		"REASON_TOKEN_INVALID":      26,
-		"REASON_KEY_PENDING":        30,
-		"REASON_KEY_NOT_READY":      31,
-		"REASON_TOO_MANY_KEYS":      32,
-		"REASON_HAS_RECOVERY_KEY":   33,
-		"REASON_LIST_FULL":          40,
-		"REASON_NOT_BLOCKED":        41,
-		"REASON_NO_RULE":            42,
-		"REASON_PATTERN_FITS":       43,
-		"REASON_NO_TOKEN":           44,
-		"REASON_OLD_CHECKPOINT":     50,
-		"REASON_REVOKED":            55,
-		"REASON_BROKER_REVOKED":     56,
-		"REASON_REVOKES_FUTURE":     57,
-		"REASON_REVOKES_CALLER":     58,
-		"REASON_STAYS_REVOKED":      59,
-		"REASON_SIGNER_CHANGED":     60,
-		"REASON_NOT_OWN_BROKER":     61,
-		"REASON_NO_OIDC_ISSUER":     62,
-		"REASON_ISSUER_EXISTS":      63,
-		"REASON_ISSUER_OVERLAPS":    64,
-		"REASON_STATIC_KEYS":        65,
-		"REASON_VAULT_API_OFF":      66,
-		"REASON_NO_VAULT_CLASS":     67,
-		"REASON_TOKEN_CHAIN":        68,
-		"REASON_BROKERED_OBJECT":    70,
-		"REASON_NEEDS_PRIVATE_KEY":  71,
-		"REASON_NEEDS_GRANT":        72,
-		"REASON_NEEDS_EXCHANGE":     73,
-		"REASON_ROLE_WITH_EXCHANGE": 74,
-		"REASON_NEEDS_PASSWORD":     75,
-		"REASON_NOT_RENEWABLE":      80,
-		"REASON_NOT_ROTATABLE":      81,
-		"REASON_NO_GRANT":           82,
-		"REASON_NO_EARLIER_VERSION": 90,
-		"REASON_BINDING_CHANGED":    91,
-		"REASON_ROLLBACK_OF_GRANT":  92,
-		"REASON_OWN_SCOPES_ONLY":    190,
-		"REASON_SCOPES_NOT_INDEXED": 191,
-		"REASON_BROKER_TOO_OLD":     100,
-		"REASON_LIMIT_REACHED":      110,
-		"REASON_READ_ONLY":          111,
-		"REASON_NOT_BROKERED":       112,
-		"REASON_LOSES_LIMIT":        113,
-		"REASON_NO_READ_ONLY":       114,
+		"REASON_NONE":                0,
+		"REASON_PROVISIONERS_ONLY":   1,
+		"REASON_PROVISIONED":         2,
+		"REASON_UNSENDABLE":          5,
+		"REASON_LOSES_BINDING":       6,
+		"REASON_LEASE_HELD":          7,
+		"REASON_LEASE_LOST":          8,
+		"REASON_PUT_MEANWHILE":       15,
+		"REASON_DELETED":             11,
+		"REASON_NOT_DELETED":         12,
+		"REASON_NOT_IN_SCOPE":        13,
+		"REASON_CURRENT_GONE":        14,
+		"REASON_REQUEST_NOT_OPEN":    3,
+		"REASON_APPROVAL_REPLACES":   4,
+		"REASON_HAS_SECRET":          9,
+		"REASON_TOO_MANY_REQUESTS":   10,
+		"REASON_HAS_CLUSTER":         20,
+		"REASON_NO_MEMBER":           21,
+		"REASON_MEMBERS_CHANGED":     22,
+		"REASON_MEMBER_EXISTS":       23,
+		"REASON_TOO_MANY_MEMBERS":    24,
+		"REASON_TOKEN_NEEDED":        25,
+		"REASON_TOKEN_INVALID":       26,
+		"REASON_KEY_PENDING":         30,
+		"REASON_KEY_NOT_READY":       31,
+		"REASON_TOO_MANY_KEYS":       32,
+		"REASON_HAS_RECOVERY_KEY":    33,
+		"REASON_LIST_FULL":           40,
+		"REASON_NOT_BLOCKED":         41,
+		"REASON_NO_RULE":             42,
+		"REASON_PATTERN_FITS":        43,
+		"REASON_NO_TOKEN":            44,
+		"REASON_OLD_CHECKPOINT":      50,
+		"REASON_REVOKED":             55,
+		"REASON_BROKER_REVOKED":      56,
+		"REASON_REVOKES_FUTURE":      57,
+		"REASON_REVOKES_CALLER":      58,
+		"REASON_STAYS_REVOKED":       59,
+		"REASON_SIGNER_CHANGED":      60,
+		"REASON_NOT_OWN_BROKER":      61,
+		"REASON_NO_OIDC_ISSUER":      62,
+		"REASON_ISSUER_EXISTS":       63,
+		"REASON_ISSUER_OVERLAPS":     64,
+		"REASON_STATIC_KEYS":         65,
+		"REASON_VAULT_API_OFF":       66,
+		"REASON_NO_VAULT_CLASS":      67,
+		"REASON_TOKEN_CHAIN":         68,
+		"REASON_BROKERED_OBJECT":     70,
+		"REASON_NEEDS_PRIVATE_KEY":   71,
+		"REASON_NEEDS_GRANT":         72,
+		"REASON_NEEDS_EXCHANGE":      73,
+		"REASON_ROLE_WITH_EXCHANGE":  74,
+		"REASON_NEEDS_PASSWORD":      75,
+		"REASON_NOT_RENEWABLE":       80,
+		"REASON_NOT_ROTATABLE":       81,
+		"REASON_NO_GRANT":            82,
+		"REASON_NO_EARLIER_VERSION":  90,
+		"REASON_BINDING_CHANGED":     91,
+		"REASON_ROLLBACK_OF_GRANT":   92,
+		"REASON_COPY_ACROSS_TENANTS": 120,
+		"REASON_NO_SOURCE":           121,
+		"REASON_COPY_OF_GRANT":       122,
+		"REASON_COPY_OF_ROLE":        123,
+		"REASON_COPY_OF_CANARY":      124,
+		"REASON_COPY_TOO_LARGE":      125,
+		"REASON_DESTINATION_EXISTS":  126,
+		"REASON_SHADOWS_HIDDEN":      127,
+		"REASON_CHANGED_MEANWHILE":   128,
+		"REASON_OWN_SCOPES_ONLY":     190,
+		"REASON_SCOPES_NOT_INDEXED":  191,
+		"REASON_BROKER_TOO_OLD":      100,
+		"REASON_LIMIT_REACHED":       110,
+		"REASON_READ_ONLY":           111,
+		"REASON_NOT_BROKERED":        112,
+		"REASON_LOSES_LIMIT":         113,
+		"REASON_NO_READ_ONLY":        114,
 	}
 )
 
@@ -801,6 +829,7 @@ type Access struct {
 	//	*Access_RenewBegin
 	//	*Access_RenewCommit
 	//	*Access_Rollback
+	//	*Access_Copy
 	//	*Access_SetClientSecret
 	//	*Access_SetLimit
 	Op            isAccess_Op `protobuf_oneof:"op"`
@@ -1573,6 +1602,15 @@ func (x *Access) GetRollback() *Rollback {
 	return nil
 }
 
+func (x *Access) GetCopy() *Copy {
+	if x != nil {
+		if x, ok := x.Op.(*Access_Copy); ok {
+			return x.Copy
+		}
+	}
+	return nil
+}
+
 func (x *Access) GetSetClientSecret() *SetClientSecret {
 	if x != nil {
 		if x, ok := x.Op.(*Access_SetClientSecret); ok {
@@ -1875,6 +1913,10 @@ type Access_Rollback struct {
 	Rollback *Rollback `protobuf:"bytes,108,opt,name=rollback,proto3,oneof"`
 }
 
+type Access_Copy struct {
+	Copy *Copy `protobuf:"bytes,120,opt,name=copy,proto3,oneof"`
+}
+
 type Access_SetClientSecret struct {
 	SetClientSecret *SetClientSecret `protobuf:"bytes,109,opt,name=set_client_secret,json=setClientSecret,proto3,oneof"`
 }
@@ -2022,6 +2064,8 @@ func (*Access_RenewBegin) isAccess_Op() {}
 func (*Access_RenewCommit) isAccess_Op() {}
 
 func (*Access_Rollback) isAccess_Op() {}
+
+func (*Access_Copy) isAccess_Op() {}
 
 func (*Access_SetClientSecret) isAccess_Op() {}
 
@@ -2277,11 +2321,11 @@ type isResult_Value interface {
 }
 
 type Result_Secret struct {
-	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed); an unbound use (only binding)
+	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed, unless for a copy); an unbound use (only binding)
 }
 
 type Result_Written struct {
-	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, rollback, renew_commit, set_client_secret, set_limit
+	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, rollback, copy, renew_commit, set_client_secret, set_limit
 }
 
 type Result_VersionList struct {
@@ -2460,7 +2504,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xc3$\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xec$\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2560,7 +2604,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\vrenew_begin\x18j \x01(\v2\x17.hexr.fsm.v1.RenewBeginH\x00R\n" +
 	"renewBegin\x12=\n" +
 	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommit\x123\n" +
-	"\brollback\x18l \x01(\v2\x15.hexr.fsm.v1.RollbackH\x00R\brollback\x12J\n" +
+	"\brollback\x18l \x01(\v2\x15.hexr.fsm.v1.RollbackH\x00R\brollback\x12'\n" +
+	"\x04copy\x18x \x01(\v2\x11.hexr.fsm.v1.CopyH\x00R\x04copy\x12J\n" +
 	"\x11set_client_secret\x18m \x01(\v2\x1c.hexr.fsm.v1.SetClientSecretH\x00R\x0fsetClientSecret\x124\n" +
 	"\tset_limit\x18s \x01(\v2\x15.hexr.fsm.v1.SetLimitH\x00R\bsetLimitB\x04\n" +
 	"\x02op\"\xa2\b\n" +
@@ -2628,7 +2673,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xc4\r\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xbc\x0f\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2689,7 +2734,16 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0fREASON_NO_GRANT\x10R\x12\x1d\n" +
 	"\x19REASON_NO_EARLIER_VERSION\x10Z\x12\x1a\n" +
 	"\x16REASON_BINDING_CHANGED\x10[\x12\x1c\n" +
-	"\x18REASON_ROLLBACK_OF_GRANT\x10\\\x12\x1b\n" +
+	"\x18REASON_ROLLBACK_OF_GRANT\x10\\\x12\x1e\n" +
+	"\x1aREASON_COPY_ACROSS_TENANTS\x10x\x12\x14\n" +
+	"\x10REASON_NO_SOURCE\x10y\x12\x18\n" +
+	"\x14REASON_COPY_OF_GRANT\x10z\x12\x17\n" +
+	"\x13REASON_COPY_OF_ROLE\x10{\x12\x19\n" +
+	"\x15REASON_COPY_OF_CANARY\x10|\x12\x19\n" +
+	"\x15REASON_COPY_TOO_LARGE\x10}\x12\x1d\n" +
+	"\x19REASON_DESTINATION_EXISTS\x10~\x12\x19\n" +
+	"\x15REASON_SHADOWS_HIDDEN\x10\x7f\x12\x1d\n" +
+	"\x18REASON_CHANGED_MEANWHILE\x10\x80\x01\x12\x1b\n" +
 	"\x16REASON_OWN_SCOPES_ONLY\x10\xbe\x01\x12\x1e\n" +
 	"\x19REASON_SCOPES_NOT_INDEXED\x10\xbf\x01\x12\x19\n" +
 	"\x15REASON_BROKER_TOO_OLD\x10d\x12\x18\n" +
@@ -2795,24 +2849,25 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*RenewBegin)(nil),      // 78: hexr.fsm.v1.RenewBegin
 	(*RenewCommit)(nil),     // 79: hexr.fsm.v1.RenewCommit
 	(*Rollback)(nil),        // 80: hexr.fsm.v1.Rollback
-	(*SetClientSecret)(nil), // 81: hexr.fsm.v1.SetClientSecret
-	(*SetLimit)(nil),        // 82: hexr.fsm.v1.SetLimit
-	(*Receipt)(nil),         // 83: hexr.fsm.v1.Receipt
-	(*Secret)(nil),          // 84: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 85: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 86: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 87: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 88: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 89: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 90: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 91: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 92: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 93: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 94: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 95: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 96: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 97: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 98: hexr.fsm.v1.SVIDGrant
+	(*Copy)(nil),            // 81: hexr.fsm.v1.Copy
+	(*SetClientSecret)(nil), // 82: hexr.fsm.v1.SetClientSecret
+	(*SetLimit)(nil),        // 83: hexr.fsm.v1.SetLimit
+	(*Receipt)(nil),         // 84: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 85: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 86: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 87: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 88: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 89: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 90: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 91: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 92: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 93: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 94: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 95: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 96: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 97: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 98: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 99: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2892,32 +2947,33 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	78, // 74: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
 	79, // 75: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
 	80, // 76: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
-	81, // 77: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
-	82, // 78: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
-	1,  // 79: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 80: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	83, // 81: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
-	84, // 82: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	85, // 83: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	86, // 84: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	87, // 85: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	88, // 86: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	89, // 87: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	90, // 88: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	91, // 89: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	92, // 90: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	93, // 91: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	94, // 92: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	95, // 93: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	96, // 94: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	97, // 95: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	98, // 96: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 97: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	81, // 77: hexr.fsm.v1.Access.copy:type_name -> hexr.fsm.v1.Copy
+	82, // 78: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
+	83, // 79: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
+	1,  // 80: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 81: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	84, // 82: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	85, // 83: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	86, // 84: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	87, // 85: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	88, // 86: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	89, // 87: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	90, // 88: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	91, // 89: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	92, // 90: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	93, // 91: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	94, // 92: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	95, // 93: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	96, // 94: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	97, // 95: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	98, // 96: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	99, // 97: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 98: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2999,6 +3055,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_RenewBegin)(nil),
 		(*Access_RenewCommit)(nil),
 		(*Access_Rollback)(nil),
+		(*Access_Copy)(nil),
 		(*Access_SetClientSecret)(nil),
 		(*Access_SetLimit)(nil),
 	}

@@ -98,7 +98,7 @@ func hasRequest(a *fsmpb.Access) bool {
 		*fsmpb.Access_RotateStage, *fsmpb.Access_RotateCommit, *fsmpb.Access_RotateAbort, *fsmpb.Access_RotateSchedule,
 		*fsmpb.Access_SettingsSet, *fsmpb.Access_Block, *fsmpb.Access_Unblock, *fsmpb.Access_TokenRevoke, *fsmpb.Access_MemberRemove,
 		*fsmpb.Access_KeyAdd, *fsmpb.Access_RequestSecret, *fsmpb.Access_DenyRequest, *fsmpb.Access_RenewBegin, *fsmpb.Access_RenewCommit,
-		*fsmpb.Access_Rollback, *fsmpb.Access_SetClientSecret, *fsmpb.Access_SetLimit:
+		*fsmpb.Access_Rollback, *fsmpb.Access_Copy, *fsmpb.Access_SetClientSecret, *fsmpb.Access_SetLimit:
 		return true
 	}
 	return false

@@ -203,7 +203,7 @@ func (x WatchEvent_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchEvent_Type.Descriptor instead.
 func (WatchEvent_Type) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33, 0}
 }
 
 type SecretRequest_State int32
@@ -255,7 +255,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{60, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{62, 0}
 }
 
 type PutRequest struct {
@@ -2084,6 +2084,183 @@ func (x *RollbackResponse) GetBinding() *Binding {
 	return nil
 }
 
+type CopyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	ToPath        string                 `protobuf:"bytes,3,opt,name=to_path,json=toPath,proto3" json:"to_path,omitempty"`    // empty: the same path
+	ToScope       string                 `protobuf:"bytes,4,opt,name=to_scope,json=toScope,proto3" json:"to_scope,omitempty"` // empty: the same scope
+	RequestId     []byte                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyRequest) Reset() {
+	*x = CopyRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyRequest) ProtoMessage() {}
+
+func (x *CopyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
+func (*CopyRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *CopyRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *CopyRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *CopyRequest) GetToPath() string {
+	if x != nil {
+		return x.ToPath
+	}
+	return ""
+}
+
+func (x *CopyRequest) GetToScope() string {
+	if x != nil {
+		return x.ToScope
+	}
+	return ""
+}
+
+func (x *CopyRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+// CopyResponse describes the copy.
+type CopyResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	SourceVersion uint64                 `protobuf:"varint,5,opt,name=source_version,json=sourceVersion,proto3" json:"source_version,omitempty"`
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // unset: never
+	Binding       *Binding               `protobuf:"bytes,7,opt,name=binding,proto3" json:"binding,omitempty"`
+	Limit         *Limit                 `protobuf:"bytes,8,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyResponse) Reset() {
+	*x = CopyResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyResponse) ProtoMessage() {}
+
+func (x *CopyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyResponse.ProtoReflect.Descriptor instead.
+func (*CopyResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *CopyResponse) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *CopyResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *CopyResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *CopyResponse) GetReplayed() bool {
+	if x != nil {
+		return x.Replayed
+	}
+	return false
+}
+
+func (x *CopyResponse) GetSourceVersion() uint64 {
+	if x != nil {
+		return x.SourceVersion
+	}
+	return 0
+}
+
+func (x *CopyResponse) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *CopyResponse) GetBinding() *Binding {
+	if x != nil {
+		return x.Binding
+	}
+	return nil
+}
+
+func (x *CopyResponse) GetLimit() *Limit {
+	if x != nil {
+		return x.Limit
+	}
+	return nil
+}
+
 type DestroyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -2097,7 +2274,7 @@ type DestroyRequest struct {
 
 func (x *DestroyRequest) Reset() {
 	*x = DestroyRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2286,7 @@ func (x *DestroyRequest) String() string {
 func (*DestroyRequest) ProtoMessage() {}
 
 func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2299,7 @@ func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyRequest.ProtoReflect.Descriptor instead.
 func (*DestroyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DestroyRequest) GetPath() string {
@@ -2172,7 +2349,7 @@ type DestroyResponse struct {
 
 func (x *DestroyResponse) Reset() {
 	*x = DestroyResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2361,7 @@ func (x *DestroyResponse) String() string {
 func (*DestroyResponse) ProtoMessage() {}
 
 func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2374,7 @@ func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyResponse.ProtoReflect.Descriptor instead.
 func (*DestroyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DestroyResponse) GetPath() string {
@@ -2238,7 +2415,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2427,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2440,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DescribeRequest) GetPath() string {
@@ -2289,7 +2466,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2478,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2491,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DescribeResponse) GetSecret() *SecretInfo {
@@ -2334,7 +2511,7 @@ type VersionsRequest struct {
 
 func (x *VersionsRequest) Reset() {
 	*x = VersionsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2346,7 +2523,7 @@ func (x *VersionsRequest) String() string {
 func (*VersionsRequest) ProtoMessage() {}
 
 func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2359,7 +2536,7 @@ func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsRequest.ProtoReflect.Descriptor instead.
 func (*VersionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *VersionsRequest) GetPath() string {
@@ -2387,7 +2564,7 @@ type VersionsResponse struct {
 
 func (x *VersionsResponse) Reset() {
 	*x = VersionsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2576,7 @@ func (x *VersionsResponse) String() string {
 func (*VersionsResponse) ProtoMessage() {}
 
 func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2589,7 @@ func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsResponse.ProtoReflect.Descriptor instead.
 func (*VersionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *VersionsResponse) GetPath() string {
@@ -2452,7 +2629,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2464,7 +2641,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2477,7 +2654,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -2544,7 +2721,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2733,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2746,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
 }
 
 type WhoAmIResponse struct {
@@ -2588,7 +2765,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2777,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2790,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WhoAmIResponse) GetSpiffeId() string {
@@ -2684,7 +2861,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2873,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2886,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WatchRequest) GetPrefix() string {
@@ -2759,7 +2936,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2771,7 +2948,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2784,7 +2961,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WatchEvent) GetType() WatchEvent_Type {
@@ -2858,7 +3035,7 @@ type RotateBeginRequest struct {
 
 func (x *RotateBeginRequest) Reset() {
 	*x = RotateBeginRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +3047,7 @@ func (x *RotateBeginRequest) String() string {
 func (*RotateBeginRequest) ProtoMessage() {}
 
 func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +3060,7 @@ func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginRequest.ProtoReflect.Descriptor instead.
 func (*RotateBeginRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RotateBeginRequest) GetPath() string {
@@ -2944,7 +3121,7 @@ type RotateBeginResponse struct {
 
 func (x *RotateBeginResponse) Reset() {
 	*x = RotateBeginResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3133,7 @@ func (x *RotateBeginResponse) String() string {
 func (*RotateBeginResponse) ProtoMessage() {}
 
 func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3146,7 @@ func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginResponse.ProtoReflect.Descriptor instead.
 func (*RotateBeginResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RotateBeginResponse) GetPath() string {
@@ -3043,7 +3220,7 @@ type RotateStageRequest struct {
 
 func (x *RotateStageRequest) Reset() {
 	*x = RotateStageRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3232,7 @@ func (x *RotateStageRequest) String() string {
 func (*RotateStageRequest) ProtoMessage() {}
 
 func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3245,7 @@ func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageRequest.ProtoReflect.Descriptor instead.
 func (*RotateStageRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RotateStageRequest) GetPath() string {
@@ -3128,7 +3305,7 @@ type RotateStageResponse struct {
 
 func (x *RotateStageResponse) Reset() {
 	*x = RotateStageResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3317,7 @@ func (x *RotateStageResponse) String() string {
 func (*RotateStageResponse) ProtoMessage() {}
 
 func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3330,7 @@ func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageResponse.ProtoReflect.Descriptor instead.
 func (*RotateStageResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RotateStageResponse) GetPath() string {
@@ -3218,7 +3395,7 @@ type RotateCommitRequest struct {
 
 func (x *RotateCommitRequest) Reset() {
 	*x = RotateCommitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3230,7 +3407,7 @@ func (x *RotateCommitRequest) String() string {
 func (*RotateCommitRequest) ProtoMessage() {}
 
 func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3243,7 +3420,7 @@ func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitRequest.ProtoReflect.Descriptor instead.
 func (*RotateCommitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RotateCommitRequest) GetPath() string {
@@ -3295,7 +3472,7 @@ type RotateCommitResponse struct {
 
 func (x *RotateCommitResponse) Reset() {
 	*x = RotateCommitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3484,7 @@ func (x *RotateCommitResponse) String() string {
 func (*RotateCommitResponse) ProtoMessage() {}
 
 func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3497,7 @@ func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitResponse.ProtoReflect.Descriptor instead.
 func (*RotateCommitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RotateCommitResponse) GetPath() string {
@@ -3377,7 +3554,7 @@ type RotateAbortRequest struct {
 
 func (x *RotateAbortRequest) Reset() {
 	*x = RotateAbortRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3389,7 +3566,7 @@ func (x *RotateAbortRequest) String() string {
 func (*RotateAbortRequest) ProtoMessage() {}
 
 func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3402,7 +3579,7 @@ func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortRequest.ProtoReflect.Descriptor instead.
 func (*RotateAbortRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RotateAbortRequest) GetPath() string {
@@ -3445,7 +3622,7 @@ type RotateAbortResponse struct {
 
 func (x *RotateAbortResponse) Reset() {
 	*x = RotateAbortResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3457,7 +3634,7 @@ func (x *RotateAbortResponse) String() string {
 func (*RotateAbortResponse) ProtoMessage() {}
 
 func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3470,7 +3647,7 @@ func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortResponse.ProtoReflect.Descriptor instead.
 func (*RotateAbortResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RotateAbortResponse) GetPath() string {
@@ -3513,7 +3690,7 @@ type SetRotationRequest struct {
 
 func (x *SetRotationRequest) Reset() {
 	*x = SetRotationRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3525,7 +3702,7 @@ func (x *SetRotationRequest) String() string {
 func (*SetRotationRequest) ProtoMessage() {}
 
 func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3538,7 +3715,7 @@ func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationRequest.ProtoReflect.Descriptor instead.
 func (*SetRotationRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetRotationRequest) GetPath() string {
@@ -3582,7 +3759,7 @@ type SetRotationResponse struct {
 
 func (x *SetRotationResponse) Reset() {
 	*x = SetRotationResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3594,7 +3771,7 @@ func (x *SetRotationResponse) String() string {
 func (*SetRotationResponse) ProtoMessage() {}
 
 func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3607,7 +3784,7 @@ func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationResponse.ProtoReflect.Descriptor instead.
 func (*SetRotationResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetRotationResponse) GetPath() string {
@@ -3666,7 +3843,7 @@ type UseRequest struct {
 
 func (x *UseRequest) Reset() {
 	*x = UseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3855,7 @@ func (x *UseRequest) String() string {
 func (*UseRequest) ProtoMessage() {}
 
 func (x *UseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3868,7 @@ func (x *UseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseRequest.ProtoReflect.Descriptor instead.
 func (*UseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UseRequest) GetAgentToken() string {
@@ -3775,7 +3952,7 @@ type UseResponse struct {
 
 func (x *UseResponse) Reset() {
 	*x = UseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3964,7 @@ func (x *UseResponse) String() string {
 func (*UseResponse) ProtoMessage() {}
 
 func (x *UseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3977,7 @@ func (x *UseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseResponse.ProtoReflect.Descriptor instead.
 func (*UseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UseResponse) GetValue() []byte {
@@ -3876,7 +4053,7 @@ type CheckUseRequest struct {
 
 func (x *CheckUseRequest) Reset() {
 	*x = CheckUseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3888,7 +4065,7 @@ func (x *CheckUseRequest) String() string {
 func (*CheckUseRequest) ProtoMessage() {}
 
 func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3901,7 +4078,7 @@ func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseRequest.ProtoReflect.Descriptor instead.
 func (*CheckUseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckUseRequest) GetAgentToken() string {
@@ -3927,7 +4104,7 @@ type CheckUseResponse struct {
 
 func (x *CheckUseResponse) Reset() {
 	*x = CheckUseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3939,7 +4116,7 @@ func (x *CheckUseResponse) String() string {
 func (*CheckUseResponse) ProtoMessage() {}
 
 func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3952,7 +4129,7 @@ func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseResponse.ProtoReflect.Descriptor instead.
 func (*CheckUseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CheckUseResponse) GetEnded() []*EndedUse {
@@ -3974,7 +4151,7 @@ type EndedUse struct {
 
 func (x *EndedUse) Reset() {
 	*x = EndedUse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4163,7 @@ func (x *EndedUse) String() string {
 func (*EndedUse) ProtoMessage() {}
 
 func (x *EndedUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4176,7 @@ func (x *EndedUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedUse.ProtoReflect.Descriptor instead.
 func (*EndedUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *EndedUse) GetIndex() uint32 {
@@ -4037,7 +4214,7 @@ type RenewBeginRequest struct {
 
 func (x *RenewBeginRequest) Reset() {
 	*x = RenewBeginRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4049,7 +4226,7 @@ func (x *RenewBeginRequest) String() string {
 func (*RenewBeginRequest) ProtoMessage() {}
 
 func (x *RenewBeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4062,7 +4239,7 @@ func (x *RenewBeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewBeginRequest.ProtoReflect.Descriptor instead.
 func (*RenewBeginRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RenewBeginRequest) GetAgentToken() string {
@@ -4110,7 +4287,7 @@ type RenewBeginResponse struct {
 
 func (x *RenewBeginResponse) Reset() {
 	*x = RenewBeginResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4299,7 @@ func (x *RenewBeginResponse) String() string {
 func (*RenewBeginResponse) ProtoMessage() {}
 
 func (x *RenewBeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4312,7 @@ func (x *RenewBeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewBeginResponse.ProtoReflect.Descriptor instead.
 func (*RenewBeginResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RenewBeginResponse) GetGeneration() uint64 {
@@ -4165,7 +4342,7 @@ type RenewCommitRequest struct {
 
 func (x *RenewCommitRequest) Reset() {
 	*x = RenewCommitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4354,7 @@ func (x *RenewCommitRequest) String() string {
 func (*RenewCommitRequest) ProtoMessage() {}
 
 func (x *RenewCommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4367,7 @@ func (x *RenewCommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCommitRequest.ProtoReflect.Descriptor instead.
 func (*RenewCommitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RenewCommitRequest) GetPath() string {
@@ -4237,7 +4414,7 @@ type RenewCommitResponse struct {
 
 func (x *RenewCommitResponse) Reset() {
 	*x = RenewCommitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4249,7 +4426,7 @@ func (x *RenewCommitResponse) String() string {
 func (*RenewCommitResponse) ProtoMessage() {}
 
 func (x *RenewCommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4262,7 +4439,7 @@ func (x *RenewCommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCommitResponse.ProtoReflect.Descriptor instead.
 func (*RenewCommitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RenewCommitResponse) GetVersion() uint64 {
@@ -4284,7 +4461,7 @@ type SetClientSecretRequest struct {
 
 func (x *SetClientSecretRequest) Reset() {
 	*x = SetClientSecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4296,7 +4473,7 @@ func (x *SetClientSecretRequest) String() string {
 func (*SetClientSecretRequest) ProtoMessage() {}
 
 func (x *SetClientSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4309,7 +4486,7 @@ func (x *SetClientSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClientSecretRequest.ProtoReflect.Descriptor instead.
 func (*SetClientSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetClientSecretRequest) GetPath() string {
@@ -4351,7 +4528,7 @@ type SetClientSecretResponse struct {
 
 func (x *SetClientSecretResponse) Reset() {
 	*x = SetClientSecretResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4540,7 @@ func (x *SetClientSecretResponse) String() string {
 func (*SetClientSecretResponse) ProtoMessage() {}
 
 func (x *SetClientSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4553,7 @@ func (x *SetClientSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClientSecretResponse.ProtoReflect.Descriptor instead.
 func (*SetClientSecretResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetClientSecretResponse) GetPath() string {
@@ -4412,7 +4589,7 @@ type Limit struct {
 
 func (x *Limit) Reset() {
 	*x = Limit{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4601,7 @@ func (x *Limit) String() string {
 func (*Limit) ProtoMessage() {}
 
 func (x *Limit) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4614,7 @@ func (x *Limit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limit.ProtoReflect.Descriptor instead.
 func (*Limit) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Limit) GetRequests() uint64 {
@@ -4472,7 +4649,7 @@ type LimitUsage struct {
 
 func (x *LimitUsage) Reset() {
 	*x = LimitUsage{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4484,7 +4661,7 @@ func (x *LimitUsage) String() string {
 func (*LimitUsage) ProtoMessage() {}
 
 func (x *LimitUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4497,7 +4674,7 @@ func (x *LimitUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitUsage.ProtoReflect.Descriptor instead.
 func (*LimitUsage) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *LimitUsage) GetEndsAt() *timestamppb.Timestamp {
@@ -4529,7 +4706,7 @@ type SetLimitRequest struct {
 
 func (x *SetLimitRequest) Reset() {
 	*x = SetLimitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4718,7 @@ func (x *SetLimitRequest) String() string {
 func (*SetLimitRequest) ProtoMessage() {}
 
 func (x *SetLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4731,7 @@ func (x *SetLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetLimitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{55}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetLimitRequest) GetPath() string {
@@ -4610,7 +4787,7 @@ type SetLimitResponse struct {
 
 func (x *SetLimitResponse) Reset() {
 	*x = SetLimitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4622,7 +4799,7 @@ func (x *SetLimitResponse) String() string {
 func (*SetLimitResponse) ProtoMessage() {}
 
 func (x *SetLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4635,7 +4812,7 @@ func (x *SetLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetLimitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetLimitResponse) GetPath() string {
@@ -4669,7 +4846,7 @@ type IssueTokenRequest struct {
 
 func (x *IssueTokenRequest) Reset() {
 	*x = IssueTokenRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4681,7 +4858,7 @@ func (x *IssueTokenRequest) String() string {
 func (*IssueTokenRequest) ProtoMessage() {}
 
 func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4694,7 +4871,7 @@ func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenRequest.ProtoReflect.Descriptor instead.
 func (*IssueTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{57}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *IssueTokenRequest) GetPath() string {
@@ -4723,7 +4900,7 @@ type IssueTokenResponse struct {
 
 func (x *IssueTokenResponse) Reset() {
 	*x = IssueTokenResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4735,7 +4912,7 @@ func (x *IssueTokenResponse) String() string {
 func (*IssueTokenResponse) ProtoMessage() {}
 
 func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4748,7 +4925,7 @@ func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenResponse.ProtoReflect.Descriptor instead.
 func (*IssueTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{58}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *IssueTokenResponse) GetToken() string {
@@ -4790,7 +4967,7 @@ type RequestSecretRequest struct {
 
 func (x *RequestSecretRequest) Reset() {
 	*x = RequestSecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4802,7 +4979,7 @@ func (x *RequestSecretRequest) String() string {
 func (*RequestSecretRequest) ProtoMessage() {}
 
 func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4815,7 +4992,7 @@ func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestSecretRequest.ProtoReflect.Descriptor instead.
 func (*RequestSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{59}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RequestSecretRequest) GetPath() string {
@@ -4856,7 +5033,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4868,7 +5045,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[60]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4881,7 +5058,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{60}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -4948,7 +5125,7 @@ type ListRequestsRequest struct {
 
 func (x *ListRequestsRequest) Reset() {
 	*x = ListRequestsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5137,7 @@ func (x *ListRequestsRequest) String() string {
 func (*ListRequestsRequest) ProtoMessage() {}
 
 func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[61]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5150,7 @@ func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{61}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{63}
 }
 
 type ListRequestsResponse struct {
@@ -4985,7 +5162,7 @@ type ListRequestsResponse struct {
 
 func (x *ListRequestsResponse) Reset() {
 	*x = ListRequestsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4997,7 +5174,7 @@ func (x *ListRequestsResponse) String() string {
 func (*ListRequestsResponse) ProtoMessage() {}
 
 func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[62]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5010,7 +5187,7 @@ func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{62}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
@@ -5033,7 +5210,7 @@ type DenyRequestRequest struct {
 
 func (x *DenyRequestRequest) Reset() {
 	*x = DenyRequestRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5045,7 +5222,7 @@ func (x *DenyRequestRequest) String() string {
 func (*DenyRequestRequest) ProtoMessage() {}
 
 func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5058,7 +5235,7 @@ func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequestRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequestRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{63}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DenyRequestRequest) GetPath() string {
@@ -5106,7 +5283,7 @@ type LimitUsage_Agent struct {
 
 func (x *LimitUsage_Agent) Reset() {
 	*x = LimitUsage_Agent{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[72]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5295,7 @@ func (x *LimitUsage_Agent) String() string {
 func (*LimitUsage_Agent) ProtoMessage() {}
 
 func (x *LimitUsage_Agent) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[72]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5308,7 @@ func (x *LimitUsage_Agent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitUsage_Agent.ProtoReflect.Descriptor instead.
 func (*LimitUsage_Agent) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56, 0}
 }
 
 func (x *LimitUsage_Agent) GetName() string {
@@ -5362,7 +5539,25 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\brestored\x18\x05 \x01(\x04R\brestored\x129\n" +
 	"\n" +
 	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12*\n" +
-	"\abinding\x18\a \x01(\v2\x10.hexr.v1.BindingR\abinding\"\x8b\x02\n" +
+	"\abinding\x18\a \x01(\v2\x10.hexr.v1.BindingR\abinding\"\xb4\x01\n" +
+	"\vCopyRequest\x12\x1e\n" +
+	"\x04path\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
+	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12!\n" +
+	"\ato_path\x18\x03 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x06toPath\x12#\n" +
+	"\bto_scope\x18\x04 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\atoScope\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\fR\trequestId\"\xa2\x02\n" +
+	"\fCopyResponse\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\x12%\n" +
+	"\x0esource_version\x18\x05 \x01(\x04R\rsourceVersion\x129\n" +
+	"\n" +
+	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12*\n" +
+	"\abinding\x18\a \x01(\v2\x10.hexr.v1.BindingR\abinding\x12$\n" +
+	"\x05limit\x18\b \x01(\v2\x0e.hexr.v1.LimitR\x05limit\"\x8b\x02\n" +
 	"\x0eDestroyRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -5709,7 +5904,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05BASIC\x10\x03\x12\t\n" +
 	"\x05QUERY\x10\x04\x12\f\n" +
 	"\bPOSTGRES\x10\x05\x12\b\n" +
-	"\x04PATH\x10\x062\x80\x0e\n" +
+	"\x04PATH\x10\x062\xb5\x0e\n" +
 	"\x05Vault\x120\n" +
 	"\x03Put\x12\x13.hexr.v1.PutRequest\x1a\x14.hexr.v1.PutResponse\x120\n" +
 	"\x03Get\x12\x13.hexr.v1.GetRequest\x1a\x14.hexr.v1.GetResponse\x12?\n" +
@@ -5717,7 +5912,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04List\x12\x14.hexr.v1.ListRequest\x1a\x15.hexr.v1.ListResponse\x129\n" +
 	"\x06Delete\x12\x16.hexr.v1.DeleteRequest\x1a\x17.hexr.v1.DeleteResponse\x12?\n" +
 	"\bUndelete\x12\x18.hexr.v1.UndeleteRequest\x1a\x19.hexr.v1.UndeleteResponse\x12?\n" +
-	"\bRollback\x12\x18.hexr.v1.RollbackRequest\x1a\x19.hexr.v1.RollbackResponse\x12<\n" +
+	"\bRollback\x12\x18.hexr.v1.RollbackRequest\x1a\x19.hexr.v1.RollbackResponse\x123\n" +
+	"\x04Copy\x12\x14.hexr.v1.CopyRequest\x1a\x15.hexr.v1.CopyResponse\x12<\n" +
 	"\aDestroy\x12\x17.hexr.v1.DestroyRequest\x1a\x18.hexr.v1.DestroyResponse\x12?\n" +
 	"\bDescribe\x12\x18.hexr.v1.DescribeRequest\x1a\x19.hexr.v1.DescribeResponse\x12?\n" +
 	"\bVersions\x12\x18.hexr.v1.VersionsRequest\x1a\x19.hexr.v1.VersionsResponse\x129\n" +
@@ -5754,7 +5950,7 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 }
 
 var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(Place)(0),                      // 0: hexr.v1.Place
 	(Exchange_Kind)(0),              // 1: hexr.v1.Exchange.Kind
@@ -5781,184 +5977,191 @@ var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(*UndeleteResponse)(nil),        // 22: hexr.v1.UndeleteResponse
 	(*RollbackRequest)(nil),         // 23: hexr.v1.RollbackRequest
 	(*RollbackResponse)(nil),        // 24: hexr.v1.RollbackResponse
-	(*DestroyRequest)(nil),          // 25: hexr.v1.DestroyRequest
-	(*DestroyResponse)(nil),         // 26: hexr.v1.DestroyResponse
-	(*DescribeRequest)(nil),         // 27: hexr.v1.DescribeRequest
-	(*DescribeResponse)(nil),        // 28: hexr.v1.DescribeResponse
-	(*VersionsRequest)(nil),         // 29: hexr.v1.VersionsRequest
-	(*VersionsResponse)(nil),        // 30: hexr.v1.VersionsResponse
-	(*VersionInfo)(nil),             // 31: hexr.v1.VersionInfo
-	(*WhoAmIRequest)(nil),           // 32: hexr.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),          // 33: hexr.v1.WhoAmIResponse
-	(*WatchRequest)(nil),            // 34: hexr.v1.WatchRequest
-	(*WatchEvent)(nil),              // 35: hexr.v1.WatchEvent
-	(*RotateBeginRequest)(nil),      // 36: hexr.v1.RotateBeginRequest
-	(*RotateBeginResponse)(nil),     // 37: hexr.v1.RotateBeginResponse
-	(*RotateStageRequest)(nil),      // 38: hexr.v1.RotateStageRequest
-	(*RotateStageResponse)(nil),     // 39: hexr.v1.RotateStageResponse
-	(*RotateCommitRequest)(nil),     // 40: hexr.v1.RotateCommitRequest
-	(*RotateCommitResponse)(nil),    // 41: hexr.v1.RotateCommitResponse
-	(*RotateAbortRequest)(nil),      // 42: hexr.v1.RotateAbortRequest
-	(*RotateAbortResponse)(nil),     // 43: hexr.v1.RotateAbortResponse
-	(*SetRotationRequest)(nil),      // 44: hexr.v1.SetRotationRequest
-	(*SetRotationResponse)(nil),     // 45: hexr.v1.SetRotationResponse
-	(*UseRequest)(nil),              // 46: hexr.v1.UseRequest
-	(*UseResponse)(nil),             // 47: hexr.v1.UseResponse
-	(*CheckUseRequest)(nil),         // 48: hexr.v1.CheckUseRequest
-	(*CheckUseResponse)(nil),        // 49: hexr.v1.CheckUseResponse
-	(*EndedUse)(nil),                // 50: hexr.v1.EndedUse
-	(*RenewBeginRequest)(nil),       // 51: hexr.v1.RenewBeginRequest
-	(*RenewBeginResponse)(nil),      // 52: hexr.v1.RenewBeginResponse
-	(*RenewCommitRequest)(nil),      // 53: hexr.v1.RenewCommitRequest
-	(*RenewCommitResponse)(nil),     // 54: hexr.v1.RenewCommitResponse
-	(*SetClientSecretRequest)(nil),  // 55: hexr.v1.SetClientSecretRequest
-	(*SetClientSecretResponse)(nil), // 56: hexr.v1.SetClientSecretResponse
-	(*Limit)(nil),                   // 57: hexr.v1.Limit
-	(*LimitUsage)(nil),              // 58: hexr.v1.LimitUsage
-	(*SetLimitRequest)(nil),         // 59: hexr.v1.SetLimitRequest
-	(*SetLimitResponse)(nil),        // 60: hexr.v1.SetLimitResponse
-	(*IssueTokenRequest)(nil),       // 61: hexr.v1.IssueTokenRequest
-	(*IssueTokenResponse)(nil),      // 62: hexr.v1.IssueTokenResponse
-	(*RequestSecretRequest)(nil),    // 63: hexr.v1.RequestSecretRequest
-	(*SecretRequest)(nil),           // 64: hexr.v1.SecretRequest
-	(*ListRequestsRequest)(nil),     // 65: hexr.v1.ListRequestsRequest
-	(*ListRequestsResponse)(nil),    // 66: hexr.v1.ListRequestsResponse
-	(*DenyRequestRequest)(nil),      // 67: hexr.v1.DenyRequestRequest
-	nil,                             // 68: hexr.v1.PutRequest.MetadataEntry
-	nil,                             // 69: hexr.v1.CloudRole.SettingsEntry
-	nil,                             // 70: hexr.v1.Exchange.ParamsEntry
-	nil,                             // 71: hexr.v1.PutResponse.MetadataEntry
-	nil,                             // 72: hexr.v1.GetResponse.MetadataEntry
-	nil,                             // 73: hexr.v1.SecretInfo.MetadataEntry
-	nil,                             // 74: hexr.v1.RotateStageRequest.MetadataEntry
-	nil,                             // 75: hexr.v1.RotateStageResponse.MetadataEntry
-	(*LimitUsage_Agent)(nil),        // 76: hexr.v1.LimitUsage.Agent
-	(*durationpb.Duration)(nil),     // 77: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),   // 78: google.protobuf.Timestamp
+	(*CopyRequest)(nil),             // 25: hexr.v1.CopyRequest
+	(*CopyResponse)(nil),            // 26: hexr.v1.CopyResponse
+	(*DestroyRequest)(nil),          // 27: hexr.v1.DestroyRequest
+	(*DestroyResponse)(nil),         // 28: hexr.v1.DestroyResponse
+	(*DescribeRequest)(nil),         // 29: hexr.v1.DescribeRequest
+	(*DescribeResponse)(nil),        // 30: hexr.v1.DescribeResponse
+	(*VersionsRequest)(nil),         // 31: hexr.v1.VersionsRequest
+	(*VersionsResponse)(nil),        // 32: hexr.v1.VersionsResponse
+	(*VersionInfo)(nil),             // 33: hexr.v1.VersionInfo
+	(*WhoAmIRequest)(nil),           // 34: hexr.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),          // 35: hexr.v1.WhoAmIResponse
+	(*WatchRequest)(nil),            // 36: hexr.v1.WatchRequest
+	(*WatchEvent)(nil),              // 37: hexr.v1.WatchEvent
+	(*RotateBeginRequest)(nil),      // 38: hexr.v1.RotateBeginRequest
+	(*RotateBeginResponse)(nil),     // 39: hexr.v1.RotateBeginResponse
+	(*RotateStageRequest)(nil),      // 40: hexr.v1.RotateStageRequest
+	(*RotateStageResponse)(nil),     // 41: hexr.v1.RotateStageResponse
+	(*RotateCommitRequest)(nil),     // 42: hexr.v1.RotateCommitRequest
+	(*RotateCommitResponse)(nil),    // 43: hexr.v1.RotateCommitResponse
+	(*RotateAbortRequest)(nil),      // 44: hexr.v1.RotateAbortRequest
+	(*RotateAbortResponse)(nil),     // 45: hexr.v1.RotateAbortResponse
+	(*SetRotationRequest)(nil),      // 46: hexr.v1.SetRotationRequest
+	(*SetRotationResponse)(nil),     // 47: hexr.v1.SetRotationResponse
+	(*UseRequest)(nil),              // 48: hexr.v1.UseRequest
+	(*UseResponse)(nil),             // 49: hexr.v1.UseResponse
+	(*CheckUseRequest)(nil),         // 50: hexr.v1.CheckUseRequest
+	(*CheckUseResponse)(nil),        // 51: hexr.v1.CheckUseResponse
+	(*EndedUse)(nil),                // 52: hexr.v1.EndedUse
+	(*RenewBeginRequest)(nil),       // 53: hexr.v1.RenewBeginRequest
+	(*RenewBeginResponse)(nil),      // 54: hexr.v1.RenewBeginResponse
+	(*RenewCommitRequest)(nil),      // 55: hexr.v1.RenewCommitRequest
+	(*RenewCommitResponse)(nil),     // 56: hexr.v1.RenewCommitResponse
+	(*SetClientSecretRequest)(nil),  // 57: hexr.v1.SetClientSecretRequest
+	(*SetClientSecretResponse)(nil), // 58: hexr.v1.SetClientSecretResponse
+	(*Limit)(nil),                   // 59: hexr.v1.Limit
+	(*LimitUsage)(nil),              // 60: hexr.v1.LimitUsage
+	(*SetLimitRequest)(nil),         // 61: hexr.v1.SetLimitRequest
+	(*SetLimitResponse)(nil),        // 62: hexr.v1.SetLimitResponse
+	(*IssueTokenRequest)(nil),       // 63: hexr.v1.IssueTokenRequest
+	(*IssueTokenResponse)(nil),      // 64: hexr.v1.IssueTokenResponse
+	(*RequestSecretRequest)(nil),    // 65: hexr.v1.RequestSecretRequest
+	(*SecretRequest)(nil),           // 66: hexr.v1.SecretRequest
+	(*ListRequestsRequest)(nil),     // 67: hexr.v1.ListRequestsRequest
+	(*ListRequestsResponse)(nil),    // 68: hexr.v1.ListRequestsResponse
+	(*DenyRequestRequest)(nil),      // 69: hexr.v1.DenyRequestRequest
+	nil,                             // 70: hexr.v1.PutRequest.MetadataEntry
+	nil,                             // 71: hexr.v1.CloudRole.SettingsEntry
+	nil,                             // 72: hexr.v1.Exchange.ParamsEntry
+	nil,                             // 73: hexr.v1.PutResponse.MetadataEntry
+	nil,                             // 74: hexr.v1.GetResponse.MetadataEntry
+	nil,                             // 75: hexr.v1.SecretInfo.MetadataEntry
+	nil,                             // 76: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                             // 77: hexr.v1.RotateStageResponse.MetadataEntry
+	(*LimitUsage_Agent)(nil),        // 78: hexr.v1.LimitUsage.Agent
+	(*durationpb.Duration)(nil),     // 79: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),   // 80: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
-	68, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	77, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	70, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
+	79, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
 	6,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
 	5,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	77, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
-	69, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
+	79, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	71, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
 	8,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	7,  // 7: hexr.v1.Binding.exchange:type_name -> hexr.v1.Exchange
 	1,  // 8: hexr.v1.Exchange.kind:type_name -> hexr.v1.Exchange.Kind
-	70, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
+	72, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
 	0,  // 10: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	78, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	80, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
 	6,  // 12: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
-	71, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
-	72, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	78, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	73, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
+	74, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	80, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
 	14, // 16: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
 	11, // 17: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
 	15, // 18: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
 	18, // 19: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	73, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	78, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	78, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	77, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	78, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	75, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	80, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	80, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	79, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	80, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
 	6,  // 25: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
 	5,  // 26: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	78, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
-	57, // 28: hexr.v1.SecretInfo.limit:type_name -> hexr.v1.Limit
-	58, // 29: hexr.v1.SecretInfo.usage:type_name -> hexr.v1.LimitUsage
-	78, // 30: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
+	80, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	59, // 28: hexr.v1.SecretInfo.limit:type_name -> hexr.v1.Limit
+	60, // 29: hexr.v1.SecretInfo.usage:type_name -> hexr.v1.LimitUsage
+	80, // 30: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
 	6,  // 31: hexr.v1.RollbackResponse.binding:type_name -> hexr.v1.Binding
-	18, // 32: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
-	31, // 33: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	78, // 34: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	78, // 35: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	78, // 36: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	2,  // 37: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	78, // 38: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	77, // 39: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	77, // 40: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	78, // 41: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	74, // 42: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	75, // 43: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	78, // 44: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	77, // 45: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	77, // 46: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	78, // 47: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 48: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 49: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 50: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	50, // 51: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	78, // 52: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	6,  // 53: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	78, // 54: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
-	76, // 55: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
-	57, // 56: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
-	78, // 57: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 58: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 59: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	78, // 60: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	78, // 61: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	64, // 62: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 63: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 64: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 65: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 66: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 67: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 68: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 69: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 70: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	27, // 71: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	29, // 72: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	32, // 73: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	34, // 74: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	36, // 75: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	38, // 76: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	40, // 77: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	42, // 78: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	44, // 79: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	46, // 80: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	48, // 81: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	51, // 82: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	53, // 83: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	55, // 84: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	59, // 85: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
-	61, // 86: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	63, // 87: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	65, // 88: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	67, // 89: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 90: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 91: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 92: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 93: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 94: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 95: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 96: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 97: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	28, // 98: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	30, // 99: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	33, // 100: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	35, // 101: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	37, // 102: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	39, // 103: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	41, // 104: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	43, // 105: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	45, // 106: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	47, // 107: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	49, // 108: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	52, // 109: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	54, // 110: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	56, // 111: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	60, // 112: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
-	62, // 113: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	64, // 114: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	66, // 115: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	64, // 116: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	90, // [90:117] is the sub-list for method output_type
-	63, // [63:90] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	80, // 32: hexr.v1.CopyResponse.expires_at:type_name -> google.protobuf.Timestamp
+	6,  // 33: hexr.v1.CopyResponse.binding:type_name -> hexr.v1.Binding
+	59, // 34: hexr.v1.CopyResponse.limit:type_name -> hexr.v1.Limit
+	18, // 35: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
+	33, // 36: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
+	80, // 37: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	80, // 38: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	80, // 39: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 40: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	80, // 41: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	79, // 42: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	79, // 43: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	80, // 44: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	76, // 45: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	77, // 46: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	80, // 47: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	79, // 48: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	79, // 49: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	80, // 50: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 51: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 52: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 53: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	52, // 54: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	80, // 55: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 56: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	80, // 57: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	78, // 58: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	59, // 59: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
+	80, // 60: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 61: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 62: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	80, // 63: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	80, // 64: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	66, // 65: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 66: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 67: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 68: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 69: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 70: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 71: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 72: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 73: hexr.v1.Vault.Copy:input_type -> hexr.v1.CopyRequest
+	27, // 74: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	29, // 75: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	31, // 76: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	34, // 77: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	36, // 78: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	38, // 79: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	40, // 80: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	42, // 81: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	44, // 82: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	46, // 83: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	48, // 84: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	50, // 85: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	53, // 86: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	55, // 87: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	57, // 88: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	61, // 89: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	63, // 90: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	65, // 91: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	67, // 92: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	69, // 93: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 94: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 95: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 96: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 97: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 98: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 99: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 100: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 101: hexr.v1.Vault.Copy:output_type -> hexr.v1.CopyResponse
+	28, // 102: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	30, // 103: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	32, // 104: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	35, // 105: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	37, // 106: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	39, // 107: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	41, // 108: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	43, // 109: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	45, // 110: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	47, // 111: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	49, // 112: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	51, // 113: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	54, // 114: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	56, // 115: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	58, // 116: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	62, // 117: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	64, // 118: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	66, // 119: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	68, // 120: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	66, // 121: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	94, // [94:122] is the sub-list for method output_type
+	66, // [66:94] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -5972,15 +6175,15 @@ func file_api_hexr_v1_vault_proto_init() {
 		(*BatchGetResult_Error)(nil),
 	}
 	file_api_hexr_v1_vault_proto_msgTypes[19].OneofWrappers = []any{}
-	file_api_hexr_v1_vault_proto_msgTypes[31].OneofWrappers = []any{}
-	file_api_hexr_v1_vault_proto_msgTypes[55].OneofWrappers = []any{}
+	file_api_hexr_v1_vault_proto_msgTypes[33].OneofWrappers = []any{}
+	file_api_hexr_v1_vault_proto_msgTypes[57].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   73,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,7 @@ const (
 	Vault_Delete_FullMethodName          = "/hexr.v1.Vault/Delete"
 	Vault_Undelete_FullMethodName        = "/hexr.v1.Vault/Undelete"
 	Vault_Rollback_FullMethodName        = "/hexr.v1.Vault/Rollback"
+	Vault_Copy_FullMethodName            = "/hexr.v1.Vault/Copy"
 	Vault_Destroy_FullMethodName         = "/hexr.v1.Vault/Destroy"
 	Vault_Describe_FullMethodName        = "/hexr.v1.Vault/Describe"
 	Vault_Versions_FullMethodName        = "/hexr.v1.Vault/Versions"
@@ -64,6 +65,9 @@ type VaultClient interface {
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
 	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
+	// Copy lets an operator create a secret from the current version of another in the same tenant, with its binding, limit,
+	// metadata and expiry. It is audited as a describe of the source and a put of the copy.
+	Copy(ctx context.Context, in *CopyRequest, opts ...grpc.CallOption) (*CopyResponse, error)
 	Destroy(ctx context.Context, in *DestroyRequest, opts ...grpc.CallOption) (*DestroyResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
 	Versions(ctx context.Context, in *VersionsRequest, opts ...grpc.CallOption) (*VersionsResponse, error)
@@ -180,6 +184,16 @@ func (c *vaultClient) Rollback(ctx context.Context, in *RollbackRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RollbackResponse)
 	err := c.cc.Invoke(ctx, Vault_Rollback_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *vaultClient) Copy(ctx context.Context, in *CopyRequest, opts ...grpc.CallOption) (*CopyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CopyResponse)
+	err := c.cc.Invoke(ctx, Vault_Copy_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -411,6 +425,9 @@ type VaultServer interface {
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
 	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's.
 	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
+	// Copy lets an operator create a secret from the current version of another in the same tenant, with its binding, limit,
+	// metadata and expiry. It is audited as a describe of the source and a put of the copy.
+	Copy(context.Context, *CopyRequest) (*CopyResponse, error)
 	Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
 	Versions(context.Context, *VersionsRequest) (*VersionsResponse, error)
@@ -483,6 +500,9 @@ func (UnimplementedVaultServer) Undelete(context.Context, *UndeleteRequest) (*Un
 }
 func (UnimplementedVaultServer) Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
+}
+func (UnimplementedVaultServer) Copy(context.Context, *CopyRequest) (*CopyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Copy not implemented")
 }
 func (UnimplementedVaultServer) Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Destroy not implemented")
@@ -687,6 +707,24 @@ func _Vault_Rollback_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(VaultServer).Rollback(ctx, req.(*RollbackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Vault_Copy_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CopyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).Copy(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_Copy_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).Copy(ctx, req.(*CopyRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1078,6 +1116,10 @@ var Vault_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rollback",
 			Handler:    _Vault_Rollback_Handler,
+		},
+		{
+			MethodName: "Copy",
+			Handler:    _Vault_Copy_Handler,
 		},
 		{
 			MethodName: "Destroy",

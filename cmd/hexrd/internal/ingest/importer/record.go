@@ -79,6 +79,32 @@ func (r Recorder) Rollback(ctx context.Context, c *client.Client, path string, o
 	return done, notRecorded(errors.Join(err, receipts.Copy(r.DevDir, original, done)))
 }
 
+// Copy copies a secret, and gives a hidden copy the original's receipt. It refuses a value that is in quarantine, because no
+// ledger would hold the copy.
+func (r Recorder) Copy(ctx context.Context, c *client.Client, path string, o client.CopyOptions) (*hexrv1.CopyResponse, error) {
+	if r.DevDir == "" {
+		return c.Copy(ctx, path, o)
+	}
+	source, err := c.Describe(ctx, path, o.Scope)
+	if err != nil && !errors.Is(err, client.ErrNotFound) { // the copy's own refusal says more
+		return nil, err
+	}
+	if err == nil && source.GetBinding() == nil {
+		owner := hexrv1.SplitID(source.GetScope())
+		switch held, err := quarantine.Held(ctx, r.DevDir, owner, source); {
+		case err != nil:
+			return nil, err
+		case len(held) > 0:
+			return nil, errors.New("nothing was copied: " + quarantine.Advice(owner, held))
+		}
+	}
+	done, err := c.Copy(ctx, path, o)
+	if done.GetBinding() == nil || done.GetSourceVersion() != source.GetVersion() {
+		return done, err
+	}
+	return done, notRecorded(receipts.Copy(r.DevDir, source, done))
+}
+
 // Undelete restores a deleted secret, and records that no sandbox did so.
 func (r Recorder) Undelete(ctx context.Context, c *client.Client, path, scope string) (*hexrv1.UndeleteResponse, error) {
 	done, err := c.Undelete(ctx, path, scope)

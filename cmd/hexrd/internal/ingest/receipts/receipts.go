@@ -105,7 +105,7 @@ func Keep(devDir string, v quarantine.Version, salt Salt, value []byte, checked 
 	return newReceipt([]byte(salt), value).write(devDir, v, checked)
 }
 
-// Copy gives a version the receipt of the one that a rollback has copied.
+// Copy gives a version the receipt of the one that it was copied from.
 func Copy(devDir string, from *hexrv1.SecretInfo, to quarantine.Version) error {
 	return readReceipt(devDir, from).write(devDir, to, false)
 }
