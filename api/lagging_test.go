@@ -48,13 +48,18 @@ func (n laggingNode) Do(_ context.Context, accesses []*fsmpb.Access) ([]*fsmpb.R
 
 func (n laggingNode) call(t *testing.T, id, method string, req proto.Message) (proto.Message, error) {
 	t.Helper()
+	return callAt(t, n, id, method, req)
+}
+
+func callAt(t *testing.T, node Backend, id, method string, req proto.Message) (proto.Message, error) {
+	t.Helper()
 	peer := Peer{ID: id, NotAfter: time.Now().Add(time.Hour)}
-	calls := newServer(t, peer, n).calls
+	calls := newServer(t, peer, node).calls
 	permit, _, err := calls.beginCall(peer, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
+	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{permit: permit, requestID: requestIDIn(req)}, req, calls.methods[method].handle.run)
 	return resp, err
 }
 

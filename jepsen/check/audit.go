@@ -35,7 +35,13 @@ func Audit(e *Evidence) Result {
 			}
 			continue
 		}
+		if preparesCopy(row, o) {
+			continue
+		}
 		kind, _, _ := strings.Cut(row.Operation.String(), ".")
+		if o.Kind == history.Copy && kind == history.Put {
+			kind = history.Copy
+		}
 		resumes := o.Kind == history.Rotate && kind == history.Get // it reads what another rotator staged
 		if kind != o.Kind && !resumes || caller != o.Caller || row.Path != o.Path {
 			r.problem("row %d is not what %s asked for", row.Index, name(o))
@@ -50,6 +56,11 @@ func Audit(e *Evidence) Result {
 
 // isLogin reports whether the row records a login, which a client makes by itself.
 func isLogin(row *audit.Row) bool { return row.Operation.String() == "token.issue" && row.Path == "" }
+
+// preparesCopy reports whether the row is the describe of a copy's source, which decides nothing.
+func preparesCopy(row *audit.Row, o *history.Op) bool {
+	return o.Kind == history.Copy && row.Operation == audit.OpDescribe && row.Path == o.Source
+}
 
 // accounted checks the rows of one operation.
 func accounted(r *Result, o *history.Op, rows []*audit.Row) {

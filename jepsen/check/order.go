@@ -43,7 +43,7 @@ func decisiveRows(e *Evidence, ops map[string]*history.Op) map[string]uint64 {
 		row := &e.Rows[i]
 		trace := hex.EncodeToString(row.TraceID[:])
 		o := ops[trace]
-		if o == nil || isLogin(row) || row.Outcome.String() != rowOutcome(o) {
+		if o == nil || isLogin(row) || preparesCopy(row, o) || row.Outcome.String() != rowOutcome(o) {
 			continue
 		}
 		if _, another := out[trace]; another {

@@ -2,6 +2,7 @@ package check
 
 import (
 	"encoding/hex"
+	"slices"
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/jepsen/history"
@@ -12,12 +13,19 @@ import (
 // client's answer with the model's. Together with Order this shows that a history of any size is linearizable.
 func Replay(e *Evidence) Result {
 	r := Result{Name: "replay"}
-	p := replay{result: &r, secrets: map[string]model.Secret{}, answered: map[string]bool{}, refused: map[string]bool{}, wrong: map[string]model.Secret{}}
+	p := replay{
+		result: &r, secrets: map[string]model.Secret{}, answered: map[string]bool{}, refused: map[string]bool{}, wrong: map[string]model.Secret{},
+		prepared: map[string][]uint64{},
+	}
 	ops := e.byTrace()
 	for i := range e.Rows {
-		if o := ops[hex.EncodeToString(e.Rows[i].TraceID[:])]; o != nil && !isLogin(&e.Rows[i]) && replayable(o, &e.Rows[i]) {
+		switch row, o := &e.Rows[i], ops[hex.EncodeToString(e.Rows[i].TraceID[:])]; {
+		case o == nil, isLogin(row):
+		case preparesCopy(row, o):
+			p.prepared[o.Trace] = append(p.prepared[o.Trace], row.Version)
+		case replayable(o, row):
 			r.Checked++
-			p.row(o, &e.Rows[i])
+			p.row(o, row)
 		}
 	}
 	for trace, state := range p.wrong {
@@ -26,6 +34,7 @@ func Replay(e *Evidence) Result {
 			r.problem("%s read version %d %q; at its row the secret is %s", name(o), o.Version, o.Got, state)
 		}
 	}
+	succeedsAtLast(&r, e, history.Copy)
 	return r
 }
 
@@ -52,6 +61,7 @@ type replay struct {
 	refused  map[string]bool         // traces of changes that have been refused
 	answered map[string]bool         // traces of gets whose answer matches one of their rows
 	wrong    map[string]model.Secret // gets with a row that does not match, and the secret at that row
+	prepared map[string][]uint64     // copies, and the source's version that each try got; 0: none
 }
 
 func (p *replay) row(o *history.Op, row *audit.Row) {
@@ -76,6 +86,11 @@ func (p *replay) row(o *history.Op, row *audit.Row) {
 		did.Got = before.Value
 	}
 	after, ok := before.Step(&did)
+	if o.Kind == history.Copy {
+		source := p.secrets[scope+" "+o.Source]
+		raced := slices.ContainsFunc(p.prepared[o.Trace], func(version uint64) bool { return version != source.Version })
+		after, ok = before.Copy(source, raced, &did)
+	}
 	if !ok {
 		p.result.problem("row %d says %s, version %d, of %s; the secret is %s", row.Index, row.Outcome, row.Version, name(o), before)
 	}

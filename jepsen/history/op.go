@@ -26,6 +26,7 @@ const (
 const (
 	Get      = "get"
 	Put      = "put"
+	Copy     = "copy" // of Source to Path, in one scope; has a describe row and a put row
 	Delete   = "delete"
 	Undelete = "undelete"
 	List     = "list"
@@ -58,6 +59,7 @@ type Op struct {
 	Path     string  `json:"path"`
 	Scope    string  `json:"scope,omitempty"`    // as it was given
 	Value    string  `json:"value,omitempty"`    // that a put writes; each value is written once
+	Source   string  `json:"source,omitempty"`   // the path that a copy reads
 	Expected *uint64 `json:"expected,omitempty"` // of a put
 	Asked    uint64  `json:"asked,omitempty"`    // the version that a get asks for; 0: the latest
 	Trace    string  `json:"trace"`              // hexadecimal; all rows of the call have it
@@ -124,4 +126,6 @@ func (o *Op) Once() bool { return o.Node != "" && o.Kind != Watch && o.Kind != R
 func (o *Op) Decided() bool { return o.Outcome != Unknown && o.Outcome != Refused }
 
 // Mutation reports whether the call is of a kind that changes a secret.
-func (o *Op) Mutation() bool { return o.Kind == Put || o.Kind == Delete || o.Kind == Undelete }
+func (o *Op) Mutation() bool {
+	return o.Kind == Put || o.Kind == Copy || o.Kind == Delete || o.Kind == Undelete
+}

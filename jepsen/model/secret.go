@@ -40,6 +40,18 @@ func (s Secret) Step(o *history.Op) (Secret, bool) {
 	}
 }
 
+// Copy is Step for a decided copy of source to s. raced says that the source was another when the copy was prepared, which lets
+// the copy fail.
+func (s Secret) Copy(source Secret, raced bool, o *history.Op) (Secret, bool) {
+	switch {
+	case !source.Live():
+		return s, o.Outcome == history.NotFound
+	case s.Version != 0, raced && o.Outcome == history.Conflict:
+		return s, o.Outcome == history.Conflict
+	}
+	return Secret{Version: 1, Value: source.Value}, o.Outcome == history.OK && o.Version == 1
+}
+
 // apply returns the secret after an operation, and the outcome that its client should see.
 func (s Secret) apply(o *history.Op) (Secret, history.Outcome) {
 	switch o.Kind {

@@ -8,6 +8,29 @@ import (
 
 func number(n uint64) *uint64 { return &n }
 
+func TestCopy(t *testing.T) {
+	live, gone, copied := Secret{Version: 3, Value: "v"}, Secret{Version: 3, Value: "v", Deleted: true}, Secret{Version: 1, Value: "v"}
+	for what, c := range map[string]struct {
+		source, from, to Secret
+		raced            bool
+		outcome          history.Outcome
+		ok               bool
+	}{
+		"copy":                    {live, Secret{}, copied, false, history.OK, true},
+		"a retry wins the race":   {live, Secret{}, copied, true, history.OK, true},
+		"a lost race":             {live, Secret{}, Secret{}, true, history.Conflict, true},
+		"a conflict for nothing":  {live, Secret{}, copied, false, history.Conflict, false},
+		"a miss of what is there": {live, Secret{}, copied, true, history.NotFound, false},
+		"of a deleted secret":     {gone, Secret{}, Secret{}, false, history.OK, false},
+		"over a deleted secret":   {live, gone, gone, false, history.OK, false},
+	} {
+		to, ok := c.from.Copy(c.source, c.raced, &history.Op{Kind: history.Copy, Outcome: c.outcome, Version: 1})
+		if to != c.to || ok != c.ok {
+			t.Errorf("%s: %s, %t; not %s, %t", what, to, ok, c.to, c.ok)
+		}
+	}
+}
+
 func TestStep(t *testing.T) {
 	live, gone := Secret{Version: 3, Value: "v"}, Secret{Version: 3, Value: "v", Deleted: true}
 	for what, c := range map[string]struct {

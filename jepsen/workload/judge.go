@@ -16,7 +16,7 @@ var errNoClient = errors.New("no call")
 // certain lists the reasons that guarantee that nothing was applied.
 var certain = []string{
 	"NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "NO_IDENTITY",
-	"INVALID_ARGUMENT", "QUOTA", "DISK_LOW", "LIMIT_REACHED",
+	"INVALID_ARGUMENT", "QUOTA", "DISK_LOW", "LIMIT_REACHED", "UPGRADE_NEEDED",
 }
 
 // judge maps a call's error, after all its tries, to an outcome and a reason.
@@ -40,7 +40,7 @@ func judge(err error) (history.Outcome, string) {
 		return history.Gone, reason
 	case e.Reason == "SHADOWED":
 		return history.Shadowed, reason
-	case e.Reason == "VERSION_CONFLICT", errors.Is(err, client.ErrRotating):
+	case e.Reason == "VERSION_CONFLICT", e.Reason == "DESTINATION_EXISTS", errors.Is(err, client.ErrRotating):
 		return history.Conflict, reason
 	case e.Reason == "DENIED":
 		return history.Denied, reason

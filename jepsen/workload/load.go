@@ -75,7 +75,7 @@ func (l *Load) Prepare(ctx context.Context) error {
 }
 
 func names() []string {
-	return []string{"register", "scope", "list", "versions", "late", "greedy", "python", "login", "watch", "rotation", "broker", "cap"}
+	return []string{"register", "scope", "list", "versions", "late", "greedy", "python", "login", "watch", "rotation", "broker", "cap", "copy"}
 }
 
 func (l *Load) add(ctx context.Context, name string) error {
@@ -83,7 +83,8 @@ func (l *Load) add(ctx context.Context, name string) error {
 		"register": {"/agent/acme/register/main"}, "scope": scopeCallers, "list": {"/agent/acme/lister/main"}, "versions": {"/agent/acme/versions/main"},
 		"late": {"/agent/acme/late/main"}, "greedy": {"/agent/acme/greedy/main", "/agent/acme/greedy/other"}, "login": {arena.LoginAgent},
 		"watch": {watchedAgent}, "rotation": {watchedAgent}, "broker": {brokeredAgent, "/hexr/broker/acme/jepsen", "/hexr/provisioner/acme/keys"},
-		"cap": {"/hexr/broker/acme/capped", "/hexr/provisioner/acme/caps", brokeredAgent, "/agent/acme/brokered/other"},
+		"cap":  {"/hexr/broker/acme/capped", "/hexr/provisioner/acme/caps", brokeredAgent, "/agent/acme/brokered/other"},
+		"copy": {copyAgent + "/main", "/hexr/operator/copies"},
 	}
 	var s []*Session
 	for _, path := range callers[name] {
@@ -111,6 +112,8 @@ func (l *Load) add(ctx context.Context, name string) error {
 		return l.addWatch(ctx, s[0])
 	case "rotation":
 		l.employ(&rotator{session: s[0]}, 3)
+	case "copy":
+		l.employ(&copier{agent: s[0], operator: s[1]}, 3)
 	case "broker":
 		return l.addBroker(ctx, s[0], s[1], s[2])
 	case "cap":

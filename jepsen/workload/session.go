@@ -230,6 +230,8 @@ func call(ctx context.Context, c *client.Client, o *history.Op) error {
 	case history.Put:
 		resp, err := c.Put(ctx, o.Path, []byte(o.Value), client.PutOptions{Scope: o.Scope, Expected: o.Expected, Metadata: o.Labels})
 		return written(o, resp, err)
+	case history.Copy:
+		return copySecret(ctx, c, o)
 	case history.Delete:
 		resp, err := c.Delete(ctx, o.Path, o.Scope)
 		return written(o, resp, err)
