@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -87,6 +88,15 @@ func TestCopyOfASourceThatChangesInFlight(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.wantCopy(t, "second")
+}
+
+func TestCopyBelowLevel4(t *testing.T) {
+	node := levelZero{members: membersAt(4, 3)}
+	req := &hexrv1.CopyRequest{Path: "k", Scope: fsmtest.AgentScope, ToPath: "new"}
+	_, err := hexrv1.NewVaultClient(node.serve(t, operatorID, false)).Copy(t.Context(), req)
+	if err == nil || !strings.Contains(err.Error(), "upgrade n2, then run `hexrd upgrade finish`") || len(node.proposed) > 0 {
+		t.Errorf("%v, and %d proposals", err, len(node.proposed))
+	}
 }
 
 func TestLaggingNodeOpensNothingForABlockedOperator(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,15 +45,21 @@ A copy replaces nothing. OAuth grants, cloud roles and canaries can't be copied.
 
 func copySecret(ctx context.Context, cmd *cobra.Command, c *client.Client, scope, path, toPath string) (err error) {
 	o := client.CopyOptions{Scope: scope, ToPath: toPath, ToScope: scope}
-	if slices.ContainsFunc(scopeFlags, func(name string) bool { return cmd.Flags().Changed("to-" + name) }) {
-		if o.ToScope, err = scopeOf(ctx, cmd, c, "to-"); err != nil {
-			return err
+	for _, name := range scopeFlags {
+		switch f := cmd.Flag("to-" + name); {
+		case !f.Changed:
+		case f.Value.String() == "": // an unset shell variable must not choose who gets the secret
+			return exit.Usagef("--%s is empty", f.Name)
+		default:
+			if o.ToScope, err = scopeOf(ctx, cmd, c, "to-"); err != nil {
+				return err
+			}
 		}
 	}
 	switch {
 	case o.Scope == "":
 		return exit.Usagef("say whose secret this is: use --agent TENANT/AGENT, --tenant or a full --scope")
-	case o.ToScope == "", o.ToScope == o.Scope && toPath == path:
+	case o.ToScope == o.Scope && toPath == path:
 		return exit.Usagef("name another destination: give a new path, --to-agent, --to-tenant or --to-scope")
 	}
 	resp, err := recorderOf(cmd).Copy(ctx, c, path, o)
@@ -69,9 +74,10 @@ func copySecret(ctx context.Context, cmd *cobra.Command, c *client.Client, scope
 func explainCopy(cmd *cobra.Command, o client.CopyOptions, err error) error {
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case e == nil:
+	case e.Code == codes.Unimplemented && calledDevDir(cmd) != "":
+		return errors.New("the running dev cluster is too old to copy secrets: run `hexrd dev stop`, and try again")
 	case e.Code == codes.Unimplemented:
-		return fmt.Errorf("%w. Its version has no copy: upgrade all nodes, then run `hexrd upgrade finish%s`",
-			err, repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle"))
+		return fmt.Errorf("the node is too old to copy secrets: upgrade all nodes, then run `hexrd upgrade finish%s`", callerFlags(cmd))
 	case e.Reason == "DESTINATION_EXISTS":
 		return fmt.Errorf("%w. To remove it permanently, a provisioner runs `hexrd destroy %s --all --scope %s%s`",
 			err, shell.Word(o.ToPath), shell.Word(o.ToScope), callerFlags(cmd))
