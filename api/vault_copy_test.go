@@ -18,10 +18,10 @@ type copyingNode struct {
 	beforeCopy func(*fsmpb.Copy)
 }
 
-func newCopyingNode(t *testing.T) *copyingNode {
+func newCopyingNode(t *testing.T, level uint32) *copyingNode {
 	b := fsmtest.New(t, func(k *seal.Keyring) fsmtest.Machine { return fsmtest.NewModel(k) })
 	b.Begin(fsm.KeyReports(b.Keys)...)
-	b.One(fsmtest.Operator, levelSurvey{joins: 1}.raiseTo(4), fsmpb.Outcome_OUTCOME_GRANTED)
+	b.One(fsmtest.Operator, levelSurvey{joins: 1}.raiseTo(level), fsmpb.Outcome_OUTCOME_GRANTED)
 	return &copyingNode{laggingNode: laggingNode{leader: b, applied: b.State()}, beforeCopy: func(*fsmpb.Copy) {}}
 }
 
@@ -61,7 +61,7 @@ func (n *copyingNode) wantCopy(t *testing.T, value string) {
 }
 
 func TestCopyAtALaggingNodeIsAppliedOnce(t *testing.T) {
-	n := newCopyingNode(t)
+	n := newCopyingNode(t, 4)
 	n.put(t, "first")
 	if resp, err := n.copy(t, 1); err != nil || resp.GetReplayed() {
 		t.Fatal(resp, err)
@@ -77,7 +77,7 @@ func TestCopyAtALaggingNodeIsAppliedOnce(t *testing.T) {
 }
 
 func TestCopyOfASourceThatChangesInFlight(t *testing.T) {
-	n := newCopyingNode(t)
+	n := newCopyingNode(t, 4)
 	n.put(t, "first")
 	n.beforeCopy = func(*fsmpb.Copy) { n.put(t, "second") }
 	if _, err := n.copy(t, 1); err == nil || refusalOf(err).Reason != "VERSION_CONFLICT" {
@@ -90,17 +90,27 @@ func TestCopyOfASourceThatChangesInFlight(t *testing.T) {
 	n.wantCopy(t, "second")
 }
 
-func TestCopyBelowLevel4(t *testing.T) {
-	node := levelZero{members: membersAt(4, 3)}
-	req := &hexrv1.CopyRequest{Path: "k", Scope: fsmtest.AgentScope, ToPath: "new"}
-	_, err := hexrv1.NewVaultClient(node.serve(t, operatorID, false)).Copy(t.Context(), req)
-	if err == nil || !strings.Contains(err.Error(), "upgrade n2, then run `hexrd upgrade finish`") || len(node.proposed) > 0 {
-		t.Errorf("%v, and %d proposals", err, len(node.proposed))
+func (*copyingNode) Healthy() (bool, string) { return true, "" }
+
+func (n *copyingNode) Members(context.Context) *hexrv1.MembersResponse {
+	return &hexrv1.MembersResponse{Level: n.leader.State().Level, Members: membersAt(4, 3).GetMembers()}
+}
+
+func TestCopyNeedsLevel4(t *testing.T) {
+	n := newCopyingNode(t, 3)
+	n.put(t, "first")
+	if _, err := n.copy(t, 1); err == nil || refusalOf(err).Reason != "UPGRADE_NEEDED" || !strings.Contains(err.Error(), "`hexrd upgrade finish`") {
+		t.Fatal(err)
 	}
+	n.leader.One(fsmtest.Operator, levelSurvey{joins: 1}.raiseTo(4), fsmpb.Outcome_OUTCOME_GRANTED) // which this node does not apply
+	if _, err := n.copy(t, 1); err != nil {
+		t.Fatal(err)
+	}
+	n.wantCopy(t, "first")
 }
 
 func TestLaggingNodeOpensNothingForABlockedOperator(t *testing.T) {
-	n := newCopyingNode(t)
+	n := newCopyingNode(t, 4)
 	n.put(t, "first")
 	block := &fsmpb.Access{Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: fsmtest.Operator}}}
 	n.leader.One("spiffe://hexr.cloud/hexr/operator/ben", block, fsmpb.Outcome_OUTCOME_GRANTED)
