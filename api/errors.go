@@ -42,6 +42,8 @@ var (
 		"the stream was closed because the client read events too slowly: resume after the last event you received")
 	errIdentityChanged = refusal.New(codes.Unavailable, "IDENTITY_CHANGED",
 		"an operator changed this identity's mapping; retry the request")
+	errClosed = refusal.New(codes.Unavailable, "CLOSED",
+		"the cluster was restored or recovered, and is closed to agents, so nothing was applied: retry once an operator has run `hexrd open`")
 	errRowsRemoved = refusal.New(codes.NotFound, "ROWS_REMOVED",
 		"these audit rows were archived and removed from the nodes: read them with `hexrd audit query --archive PLACE`")
 	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "permission denied: check the scope and its tenant against this identity (`hexrd whoami`)")

@@ -46,6 +46,7 @@ var fixedRoutes = map[string]map[string]route{
 	"/v1/cluster/status":         {"GET": {method: hexrv1.Cluster_Status_FullMethodName, decode: decodeAs[hexrv1.StatusRequest]("")}},
 	"/v1/cluster/members":        {"GET": {method: hexrv1.Cluster_Members_FullMethodName, decode: decodeAs[hexrv1.MembersRequest]("")}},
 	"/v1/cluster/transfer":       {"POST": {method: hexrv1.Cluster_TransferLeadership_FullMethodName, decode: decodeAs[hexrv1.TransferLeadershipRequest]("")}},
+	"/v1/cluster/open":           {"POST": {method: hexrv1.Cluster_Open_FullMethodName, decode: decodeAs[hexrv1.OpenRequest]("")}},
 	"/v1/cluster/upgrade:finish": {"POST": {method: hexrv1.Cluster_FinishUpgrade_FullMethodName, decode: decodeAs[hexrv1.FinishUpgradeRequest]("")}},
 	"/v1/cluster/level:require":  {"POST": {method: hexrv1.Cluster_RequireLevel_FullMethodName, decode: decodeAs[hexrv1.RequireLevelRequest]("")}},
 	"/v1/cluster/tokens": {

@@ -125,6 +125,7 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Cluster_RemoveMember_FullMethodName, audit.OpMemberRemove, unary(s.cluster.RemoveMember)),
 		audited(hexrv1.Cluster_TransferLeadership_FullMethodName, audit.OpMemberTransfer, unary(s.cluster.TransferLeadership)),
 		audited(hexrv1.Cluster_FinishUpgrade_FullMethodName, audit.OpSettingsSet, unary(s.cluster.FinishUpgrade)),
+		audited(hexrv1.Cluster_Open_FullMethodName, audit.OpSettingsSet, unary(s.cluster.Open)),
 		{hexrv1.Cluster_RequireLevel_FullMethodName, allButScrapers, 0, unary(s.cluster.RequireLevel)},
 		audited(hexrv1.Cluster_CreateToken_FullMethodName, audit.OpTokenCreate, unary(s.cluster.CreateToken)),
 		audited(hexrv1.Cluster_ListTokens_FullMethodName, audit.OpTokenList, unary(s.cluster.ListTokens)),

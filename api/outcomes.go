@@ -163,6 +163,8 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_STAYS_REVOKED: errNotFound.With("this identity is not blocked, and its revoked credentials cannot be restored: " +
 		"issue a new one, for example with `hexrd cert renew --new-key NAME`"),
 
+	fsmpb.Reason_REASON_CLOSED: errClosed,
+
 	fsmpb.Reason_REASON_SIGNER_CHANGED:  errSignerChanged,
 	fsmpb.Reason_REASON_NOT_OWN_BROKER:  errDenied.With("the audience is not the SPIFFE ID of a broker in this agent's tenant: check it with `hexrd identity test`"),
 	fsmpb.Reason_REASON_NO_OIDC_ISSUER:  errNotFound.With("no such OIDC issuer: `hexrd oidc list` shows the names and URLs"),

@@ -55,6 +55,8 @@ func (r receipts) ended(store Store, all [][]byte) (ended []*hexrv1.EndedUse, er
 			case fsmpb.Outcome_OUTCOME_GRANTED:
 			case fsmpb.Outcome_OUTCOME_DENIED:
 				ended = append(ended, &hexrv1.EndedUse{Index: uint32(i), Reason: errIdentityChanged.Reason, Message: errIdentityChanged.Message})
+			case fsmpb.Outcome_OUTCOME_BLOCKED: // as the call's error, brokers would take it for an outage, and let the use continue
+				ended = append(ended, &hexrv1.EndedUse{Index: uint32(i), Reason: errClosed.Reason, Message: errClosed.Message})
 			default:
 				ended = append(ended, &hexrv1.EndedUse{Index: uint32(i), Reason: "SECRET_GONE",
 					Message: "the secret in use has expired, or was deleted or destroyed: retry if it has been replaced"})

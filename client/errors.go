@@ -30,8 +30,8 @@ var (
 // Error is a node's refusal, or the client's report that no node answered. It wraps a sentinel such as [ErrNotFound].
 //
 // A write may have been applied, or may still be, if it ended with [ErrUnavailable], [context.DeadlineExceeded],
-// [context.Canceled] or the code Internal. The exceptions are the reasons NOT_REACHED, NO_LEADER, OVERLOADED, STOPPING and STALE.
-// After those reasons, and after any other error, the write was not applied, and won't be.
+// [context.Canceled] or the code Internal. The exceptions are the reasons NOT_REACHED, NO_LEADER, OVERLOADED, STOPPING, STALE and
+// CLOSED. After those reasons, and after any other error, the write was not applied, and won't be.
 type Error struct {
 	Code      codes.Code
 	Reason    string // stable, e.g. VERSION_CONFLICT
@@ -153,6 +153,7 @@ const (
 	reasonNoLeader    = "NO_LEADER"
 	reasonUnknownKey  = "UNKNOWN_ISSUER_KEY"
 	reasonLoginEnded  = "LOGIN_ENDED"
+	reasonClosed      = "CLOSED"          // to agents, until an operator opens the cluster
 	reasonShedding    = "SHEDDING"        // the node is overloaded
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be

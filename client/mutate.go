@@ -24,7 +24,7 @@ func mutate[R any](ctx context.Context, c *Client, do func(context.Context, grpc
 }
 
 // notApplied are the reasons of unavailable nodes that promise: nothing was applied.
-var notApplied = []string{reasonUnreachable, reasonNoLeader, "OVERLOADED", "STOPPING", "STALE"}
+var notApplied = []string{reasonUnreachable, reasonNoLeader, "OVERLOADED", "STOPPING", "STALE", reasonClosed}
 
 // mayBeApplied reports whether the cluster may have applied a try that ended with err, or may yet
 // apply it.

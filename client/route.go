@@ -87,6 +87,9 @@ func (r *route) lostQuorum(last error) bool {
 // advance chooses the node of the next try. Two kinds of address get a second try first. A node that lost its leader during the
 // call soon knows the new one, while the next node may be the lost leader. And the only proven address may be a load balancer.
 func (r *route) advance(last error) {
+	if reasonOf(last) == reasonClosed { // the node works, and the others would say the same
+		return
+	}
 	members := r.client.members
 	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.listens.Load() && members.dependsOn(r.node))
 	if !r.stayed {

@@ -73,8 +73,8 @@ func because(refusal *fsmpb.Result, reason fsmpb.Reason) *fsmpb.Result {
 	return refusal
 }
 
-// result runs the checks that all accesses share, in this order: stale, expired, revoked, blocked, class. They depend on the caller's current
-// state, so their refusals are not remembered for retries. If all pass, the operation decides.
+// result runs the checks that all accesses share, in this order: stale, expired, revoked, blocked, class, closed. They depend on the
+// current state, so their refusals are not remembered for retries. If all pass, the operation decides.
 func (x *access) result() *fsmpb.Result {
 	if x.st.TrustDomain == "" {
 		return x.begin()
@@ -98,6 +98,8 @@ func (x *access) result() *fsmpb.Result {
 		return denied()
 	case !x.allowed():
 		return denied()
+	case x.st.ClosedTo(x.caller) && x.a.GetLogin() == nil: // a person's sign-in may be as an agent
+		return because(outcome(fsmpb.Outcome_OUTCOME_BLOCKED), fsmpb.Reason_REASON_CLOSED)
 	}
 	if refused := x.checkVaultToken(); refused != nil {
 		return refused

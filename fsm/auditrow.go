@@ -29,6 +29,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if r.GetReason() == fsmpb.Reason_REASON_REVOKED {
 		x.detail = strings.TrimPrefix(x.detail+", revoked credential", ", ")
 	}
+	if r.GetReason() == fsmpb.Reason_REASON_CLOSED {
+		x.detail = strings.TrimPrefix(x.detail+", closed cluster", ", ")
+	}
 	takenFor := ""
 	if x.caller.Rule != 0 {
 		takenFor = x.caller.TakenFor()

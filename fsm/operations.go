@@ -74,6 +74,7 @@ var operations = map[protoreflect.Name]operation{
 	"settings_get":    {audit.OpSettingsGet, operators, true, validateNothing, (*access).settingsGet},
 	"settings_set":    {audit.OpSettingsSet, operators, false, validateSetting, on((*fsmpb.Access).GetSettingsSet, (*access).settingsSet)},
 	"raise_level":     {audit.OpSettingsSet, activators, false, validateNothing, on((*fsmpb.Access).GetRaiseLevel, (*access).raiseLevel)},
+	"open":            {audit.OpSettingsSet, operators, false, validateNothing, (*access).open},
 	"block":           {audit.OpBlock, operators, false, validateBlock, on((*fsmpb.Access).GetBlock, (*access).block)},
 	"unblock":         {audit.OpUnblock, operators, false, validateBlock, on((*fsmpb.Access).GetUnblock, (*access).unblock)},
 	"block_list":      {audit.OpBlockList, operators, true, validateNothing, (*access).blockList},

@@ -19,14 +19,17 @@ func (x *access) withReceipt(res *fsmpb.Result, r *record, v *fsmpb.VersionMeta)
 }
 
 // CheckReceipt decides whether the use of the agent with this SPIFFE ID may continue at the time now. The outcome is DENIED if the
-// ID is now mapped to another identity, and GONE if the secret was deleted or destroyed, or has expired. Credentials and blocks are
-// left to the caller. rows may be ahead of st.
+// ID is now mapped to another identity, GONE if the secret was deleted or destroyed, or has expired, and BLOCKED if the cluster is
+// closed. Credentials and blocks are left to the caller. rows may be ahead of st.
 func (st *State) CheckReceipt(rows Rows, id string, receipt *fsmpb.Receipt, now int64) fsmpb.Outcome {
 	if end := receipt.GetExpiresAt(); end != 0 && end <= max(now, st.Time) {
 		return fsmpb.Outcome_OUTCOME_GONE
 	}
 	if st.EpochName() == receipt.GetEpoch() && st.Index < receipt.GetIndex() { // the grant is newer than all that this node knows
 		return fsmpb.Outcome_OUTCOME_GRANTED
+	}
+	if st.Closed {
+		return fsmpb.Outcome_OUTCOME_BLOCKED
 	}
 	if agent, err := st.Caller(id); err != nil || agent.TakenFor() != receipt.GetAgent() {
 		return fsmpb.Outcome_OUTCOME_DENIED

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -58,5 +59,9 @@ func (x *access) recover(op *fsmpb.Recover) *fsmpb.Result {
 		})
 	}
 	x.detail = op.GetReason() + "; lost: " + strings.Join(lost, ", ")
+	if op.GetClosed() {
+		x.st.Closed, x.st.Level = true, max(x.st.Level, ClosedLevel)
+		x.detail += fmt.Sprintf("; closed, feature_level=%d", x.st.Level)
+	}
 	return granted()
 }

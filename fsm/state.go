@@ -29,6 +29,7 @@ type State struct {
 	Marks         []*fsmpb.Mark
 	Overdue       uint64 // rotations
 	Epoch         *fsmpb.Epoch
+	Closed        bool   // to agents; see closed.go
 	LastBackup    int64  // how new the newest backup is; 0: there is none
 	ArchivedRows  uint64 // an archive has the audit rows before this one
 	ArchivedAt    int64  // when it last got more of them; 0: never
@@ -55,7 +56,7 @@ func Load(r Rows, clusterID [16]byte) *State {
 		Epoch: meta.GetEpoch(), LastBackup: meta.GetLastBackup(), ArchivedRows: meta.GetArchivedRows(), ArchivedAt: meta.GetArchivedAt(), RemovedRows: meta.GetRemovedRows(), CanaryReads: meta.GetCanaryReads(),
 		Members: &fsmpb.Members{}, Keys: &fsmpb.Keys{}, Tokens: &fsmpb.Tokens{}, Blocked: &fsmpb.Blocked{}, chosen: &fsmpb.Settings{},
 		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{}, Signers: &fsmpb.Signers{}, Level: meta.GetLevel(),
-		ScopesIndexed: meta.GetScopesIndexed(), QuietAfter: meta.GetIndex(),
+		ScopesIndexed: meta.GetScopesIndexed(), Closed: meta.GetClosed(), QuietAfter: meta.GetIndex(),
 	}
 	for _, row := range st.rows() {
 		r.Get(row.table, nil, row.message)
@@ -92,7 +93,7 @@ func (st *State) save(t Tx, before *State) {
 		TrustDomain: st.TrustDomain, Index: st.Index, Term: st.Term, Time: st.Time, Size: st.Size, Configuration: st.Configuration,
 		Marks: st.Marks, ValueKeyUses: st.Uses, Overdue: st.Overdue, Epoch: st.Epoch, LastBackup: st.LastBackup,
 		ArchivedRows: st.ArchivedRows, ArchivedAt: st.ArchivedAt, RemovedRows: st.RemovedRows, CanaryReads: st.CanaryReads, Level: st.Level,
-		ScopesIndexed: st.ScopesIndexed,
+		ScopesIndexed: st.ScopesIndexed, Closed: st.Closed,
 	})
 }
 

@@ -28,6 +28,7 @@ type Holdings struct {
 	LastTime  time.Time // of the newest entry
 	Secrets   uint64    // with all that is in the log
 	AuditRows uint64
+	Level     uint32 // the feature level
 	Epoch     *fsmpb.Epoch
 	Members   []LastHeard // in the latest configuration, but for this node
 	IsMember  bool        // this node belongs to the cluster: it has finished joining, and was not removed
@@ -112,6 +113,7 @@ func (s *Survivor) Holdings(ctx context.Context) (h Holdings, err error) {
 		if st := all.State(); st.Time > 0 {
 			h.AuditRows, h.LastTime = st.Size, time.Unix(0, st.Time)
 		}
+		h.Level = all.State().Level
 		h.IsMember = all.State().HasDisk(s.n.cfg.ID, s.n.cfg.AuditKey)
 		h.Secrets, err = all.CountSecrets(ctx)
 		return err
@@ -169,9 +171,9 @@ func (s *Survivor) replay(read func(*fsmpb.Entry), look func(*store.Store) error
 
 // Recover appends the beginning of a new epoch to the log: a configuration in which this node
 // votes alone, and the access that records it. The next start commits both, with all that the log
-// had before, and nothing comes in between. A crash leaves all of it or nothing. restored describes a
-// node that Unpack made; nil: the node has its own disk.
-func (s *Survivor) Recover(h Holdings, caller, reason string, restored *fsmpb.Member) error {
+// had before, and nothing comes in between. A crash leaves all of it or nothing. Recover sets op's
+// epoch and backup time. op has a member only if Unpack made the node.
+func (s *Survivor) Recover(h Holdings, caller string, op *fsmpb.Recover) error {
 	end, term, err := s.n.endOnDisk()
 	if err != nil {
 		return err
@@ -179,12 +181,11 @@ func (s *Survivor) Recover(h Holdings, caller, reason string, restored *fsmpb.Me
 	random := make([]byte, 3*16)
 	rand.Read(random)
 	now := max(s.n.cfg.Now().UnixNano(), h.LastTime.UnixNano())
+	op.Epoch = &fsmpb.Epoch{Number: h.Epoch.GetNumber() + 1, Id: random[32:], SharedRows: h.committed}
+	op.BackupTime = h.LastTime.UnixNano()
 	entry, err := fsm.RecoveryEntry(s.n.cfg.Keys, now, &fsmpb.Access{
 		Salt: random[:16], RequestId: random[16:32], Node: s.n.cfg.ID, Caller: caller, Svid: fsmpb.SVIDKind_SVID_KIND_NONE, Seen: now,
-		Op: &fsmpb.Access_Recover{Recover: &fsmpb.Recover{
-			Epoch: &fsmpb.Epoch{Number: h.Epoch.GetNumber() + 1, Id: random[32:], SharedRows: h.committed}, Reason: reason,
-			Member: restored, BackupTime: h.LastTime.UnixNano(),
-		}},
+		Op: &fsmpb.Access_Recover{Recover: op},
 	})
 	if err != nil {
 		return err

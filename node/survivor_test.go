@@ -27,7 +27,7 @@ func TestRecoverBehindASnapshot(t *testing.T) {
 	g.must(err)
 	h, err := s.Holdings(t.Context())
 	g.must(err)
-	g.must(errors.Join(s.Recover(h, "spiffe://hexr.cloud/hexr/node/n1", "a test", nil), s.Close()))
+	g.must(errors.Join(s.Recover(h, "spiffe://hexr.cloud/hexr/node/n1", &fsmpb.Recover{Reason: "a test"}), s.Close()))
 	g.start("n1", false, false)
 	g.must(g.put(g.leader(), "after"))
 	if e := g.leader().Store().State().Epoch.GetNumber(); e != 1 {
@@ -59,7 +59,7 @@ func TestRowsOfTheSurvivorAlone(t *testing.T) {
 	g.must(s.n.raftLog.StoreLogs([]*raft.Log{{Index: index + 1, Term: term, Type: raft.LogCommand, Data: entry}}))
 	h, err := s.Holdings(t.Context())
 	g.must(err)
-	g.must(s.Recover(h, "spiffe://hexr.cloud/hexr/node/n1", "fire", nil))
+	g.must(s.Recover(h, "spiffe://hexr.cloud/hexr/node/n1", &fsmpb.Recover{Reason: "fire"}))
 	g.must(s.Close())
 	g.stop("n1")
 

@@ -106,7 +106,7 @@ func firstAccess(c node.Config, old export.Cluster) *fsmpb.Access {
 }
 
 // beginEpoch records the conversion as a recovery, and counts the secrets. The new epoch makes watches with an old cursor resync,
-// and its audit row ties the old audit's root into the new audit.
+// and its audit row ties the old audit's root into the new audit. The epoch begins open, because a conversion loses no block.
 func beginEpoch(ctx context.Context, c node.Config, old export.Cluster) (secrets uint64, err error) {
 	survivor, err := node.OpenSurvivor(c)
 	if err != nil {
@@ -118,5 +118,5 @@ func beginEpoch(ctx context.Context, c node.Config, old export.Cluster) (secrets
 		return 0, err
 	}
 	reason := fmt.Sprintf("converted from cluster %x, whose audit has %d rows and the root %x", old.ID, old.AuditRows, old.AuditRoot)
-	return h.Secrets, survivor.Recover(h, fsm.NodeSPIFFEID(old.TrustDomain, c.ID), reason, nil)
+	return h.Secrets, survivor.Recover(h, fsm.NodeSPIFFEID(old.TrustDomain, c.ID), &fsmpb.Recover{Reason: reason})
 }

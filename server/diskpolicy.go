@@ -35,7 +35,7 @@ var allowedUntil = map[protoreflect.Name]space{
 	"block": spaceCritical, "unblock": spaceCritical, "block_list": spaceCritical, "set_limit": spaceCritical,
 	"identity_add": spaceCritical, "identity_remove": spaceCritical, "identities_get": spaceCritical,
 	"oidc_add": spaceCritical, "oidc_remove": spaceCritical,
-	"settings_get": spaceCritical, "settings_set": spaceCritical, "raise_level": spaceCritical,
+	"settings_get": spaceCritical, "settings_set": spaceCritical, "raise_level": spaceCritical, "open": spaceCritical,
 	"token_create": spaceCritical, "token_list": spaceCritical, "token_revoke": spaceCritical,
 	"join": spaceCritical, "member_promote": spaceCritical, "member_remove": spaceCritical,
 	"member_transfer": spaceCritical, "member_leave": spaceCritical, "member_announce": spaceCritical,

@@ -119,6 +119,7 @@ func (m metrics) addState(state func() *fsm.State) {
 	count("fsm_applied_index", "Index of the last entry in the store.", func(s *fsm.State) uint64 { return s.Index })
 	moment("fsm_time_seconds", "Time of the last entry, unix seconds.", func(s *fsm.State) int64 { return s.Time })
 	count("members", "Servers in the raft configuration.", func(s *fsm.State) uint64 { return uint64(len(s.Configuration.GetServers())) })
+	m.gauge("closed", "1 from a recovery or restore until an operator runs `hexrd open`.", func() float64 { return bit(state().Closed) })
 	count("rotations_overdue", "Secrets whose rotation is overdue.", func(s *fsm.State) uint64 { return s.Overdue })
 	m.counter("canary_reads_total", "Reads of canaries in this cluster, the same on all nodes.", func() uint64 { return state().CanaryReads })
 	moment("last_backup_seconds", "How new the newest backup is, unix seconds; 0: there is none.", func(s *fsm.State) int64 { return s.LastBackup })

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
@@ -162,7 +163,7 @@ func presentedID(ctx context.Context, addr string) string {
 	return id.String()
 }
 
-// Recover writes the beginning of a new epoch into the node's log. It asks the lost members first,
+// Recover writes the beginning of a new, closed epoch into the node's log. It asks the lost members first,
 // since they may have come back while the operator made up their mind.
 func (r *Recovery) Recover(ctx context.Context, reason string) error {
 	if err := r.AskLost(ctx); err != nil {
@@ -178,7 +179,7 @@ func (r *Recovery) Recover(ctx context.Context, reason string) error {
 	if err := move.Save(r.dir); err != nil {
 		return err
 	}
-	if err := r.survivor.Recover(r.Holdings, fsm.NodeSPIFFEID(r.identity.td.Name(), r.NodeID()), reason, nil); err != nil {
+	if err := r.survivor.Recover(r.Holdings, fsm.NodeSPIFFEID(r.identity.td.Name(), r.NodeID()), &fsmpb.Recover{Reason: reason, Closed: true}); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	return nil

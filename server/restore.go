@@ -23,8 +23,8 @@ import (
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
-// Restore fills this node's data directory from a backup. The node is then the only voter of a new epoch, as after `hexrd
-// recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
+// Restore fills this node's data directory from a backup. The node is then the only voter of a new, closed epoch, as after
+// `hexrd recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
 // Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func (from BackupSource) Restore(ctx context.Context, c Config) (b Backup, err error) {
 	err = fillDataDir(ctx, c, func(identity *nodeIdentity) (err error) {
@@ -122,8 +122,13 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, from BackupS
 	if u.TrustDomain != td {
 		err = fmt.Errorf("the backup is from trust domain %s, but this node's SVID is from %s: use an SVID from the backup's trust domain", u.TrustDomain, td)
 	} else {
-		err = u.survivor.Recover(u.Holdings, fsm.NodeSPIFFEID(td, id), "restored from the backup of "+u.LastTime.UTC().Format(time.RFC3339),
-			&fsmpb.Member{Id: id, Address: c.advertise(), AuditKey: own.Audit.Public().(ed25519.PublicKey)})
+		if from.BeforeRestore != nil {
+			from.BeforeRestore(u.Backup)
+		}
+		err = u.survivor.Recover(u.Holdings, fsm.NodeSPIFFEID(td, id), &fsmpb.Recover{
+			Reason: "restored from the backup of " + u.LastTime.UTC().Format(time.RFC3339), Closed: true,
+			Member: &fsmpb.Member{Id: id, Address: c.advertise(), AuditKey: own.Audit.Public().(ed25519.PublicKey)},
+		})
 	}
 	if err := errors.Join(err, u.survivor.Close()); err != nil {
 		return Backup{}, fmt.Errorf("restore: %w", err)

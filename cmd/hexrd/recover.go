@@ -32,6 +32,9 @@ It takes the same flags, environment variables and config file as ` + "`hexrd st
 running, it closes its files during the recovery and restarts afterwards. Then rejoin the other
 nodes with tokens from ` + "`hexrd token create NODE-ID --replace`" + `.
 
+The cluster refuses agents until an operator runs "hexrd open". If its feature level is below 4,
+the recovery raises it to 4.
+
 If several nodes survived, pass --data-dir once for each. The command then only reports which
 one to recover.`,
 		Args: cobra.NoArgs,
@@ -114,7 +117,8 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	}
 	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had will be lost, even if their disks come back.\n"+
 		"That includes all blocks, rotations and recovery key changes after the end of this log: repeat them afterwards.\n"+
-		"Check your backups first. If one is newer than this log, answer no: a restore loses less data.\n%s becomes the only voter.\n", r.NodeID()); err != nil {
+		"Check your backups first. If one is newer than this log, answer no: a restore loses less data.\n"+
+		"%s%s becomes the only voter.\n", levelNotice(r.Holdings.Level), r.NodeID()); err != nil {
 		return err
 	}
 	if !confirm() {
@@ -126,7 +130,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	_, err = fmt.Fprintf(out, "\nrecovered: start %s as usual, unless it is already running. It becomes leader within seconds; until "+
 		"then `hexrd status` shows no quorum.\n"+
 		"Then run `hexrd join` on each lost node, with an empty data directory and, if tokens are required, one "+
-		"from `hexrd token create NODE-ID --replace`\n", r.NodeID())
+		"from `hexrd token create NODE-ID --replace`.\n%s\n", r.NodeID(), closedAdvice)
 	return err
 }
 

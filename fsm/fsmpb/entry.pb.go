@@ -235,7 +235,8 @@ const (
 	Reason_REASON_BROKER_REVOKED Reason = 56
 	Reason_REASON_REVOKES_FUTURE Reason = 57
 	Reason_REASON_REVOKES_CALLER Reason = 58
-	Reason_REASON_STAYS_REVOKED  Reason = 59 // an unblock of a subject that has only a revocation
+	Reason_REASON_STAYS_REVOKED  Reason = 59  // an unblock of a subject that has only a revocation
+	Reason_REASON_CLOSED         Reason = 130 // to agents, since a recovery or a restore
 	// Logins
 	Reason_REASON_SIGNER_CHANGED  Reason = 60 // the entry node accepted a credential that the log does not
 	Reason_REASON_NOT_OWN_BROKER  Reason = 61
@@ -315,6 +316,7 @@ var (
 		57:  "REASON_REVOKES_FUTURE",
 		58:  "REASON_REVOKES_CALLER",
 		59:  "REASON_STAYS_REVOKED",
+		130: "REASON_CLOSED",
 		60:  "REASON_SIGNER_CHANGED",
 		61:  "REASON_NOT_OWN_BROKER",
 		62:  "REASON_NO_OIDC_ISSUER",
@@ -384,6 +386,7 @@ var (
 		"REASON_REVOKES_FUTURE":     57,
 		"REASON_REVOKES_CALLER":     58,
 		"REASON_STAYS_REVOKED":      59,
+		"REASON_CLOSED":             130,
 		"REASON_SIGNER_CHANGED":     60,
 		"REASON_NOT_OWN_BROKER":     61,
 		"REASON_NO_OIDC_ISSUER":     62,
@@ -785,6 +788,7 @@ type Access struct {
 	//	*Access_ListRequests
 	//	*Access_DenyRequest
 	//	*Access_Recover
+	//	*Access_Open
 	//	*Access_BackupCreate
 	//	*Access_BackupStored
 	//	*Access_AuditArchived
@@ -1429,6 +1433,15 @@ func (x *Access) GetRecover() *Recover {
 	return nil
 }
 
+func (x *Access) GetOpen() *Open {
+	if x != nil {
+		if x, ok := x.Op.(*Access_Open); ok {
+			return x.Open
+		}
+	}
+	return nil
+}
+
 func (x *Access) GetBackupCreate() *BackupCreate {
 	if x != nil {
 		if x, ok := x.Op.(*Access_BackupCreate); ok {
@@ -1811,6 +1824,10 @@ type Access_Recover struct {
 	Recover *Recover `protobuf:"bytes,80,opt,name=recover,proto3,oneof"`
 }
 
+type Access_Open struct {
+	Open *Open `protobuf:"bytes,121,opt,name=open,proto3,oneof"`
+}
+
 type Access_BackupCreate struct {
 	BackupCreate *BackupCreate `protobuf:"bytes,90,opt,name=backup_create,json=backupCreate,proto3,oneof"`
 }
@@ -1990,6 +2007,8 @@ func (*Access_ListRequests) isAccess_Op() {}
 func (*Access_DenyRequest) isAccess_Op() {}
 
 func (*Access_Recover) isAccess_Op() {}
+
+func (*Access_Open) isAccess_Op() {}
 
 func (*Access_BackupCreate) isAccess_Op() {}
 
@@ -2460,7 +2479,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xc3$\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xec$\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2539,7 +2558,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0erequest_secret\x18H \x01(\v2\x1a.hexr.fsm.v1.RequestSecretH\x00R\rrequestSecret\x12@\n" +
 	"\rlist_requests\x18I \x01(\v2\x19.hexr.fsm.v1.ListRequestsH\x00R\flistRequests\x12=\n" +
 	"\fdeny_request\x18J \x01(\v2\x18.hexr.fsm.v1.DenyRequestH\x00R\vdenyRequest\x120\n" +
-	"\arecover\x18P \x01(\v2\x14.hexr.fsm.v1.RecoverH\x00R\arecover\x12@\n" +
+	"\arecover\x18P \x01(\v2\x14.hexr.fsm.v1.RecoverH\x00R\arecover\x12'\n" +
+	"\x04open\x18y \x01(\v2\x11.hexr.fsm.v1.OpenH\x00R\x04open\x12@\n" +
 	"\rbackup_create\x18Z \x01(\v2\x19.hexr.fsm.v1.BackupCreateH\x00R\fbackupCreate\x12@\n" +
 	"\rbackup_stored\x18[ \x01(\v2\x19.hexr.fsm.v1.BackupStoredH\x00R\fbackupStored\x12C\n" +
 	"\x0eaudit_archived\x18_ \x01(\v2\x1a.hexr.fsm.v1.AuditArchivedH\x00R\rauditArchived\x12=\n" +
@@ -2628,7 +2648,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xc4\r\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xd8\r\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2668,7 +2688,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x15REASON_BROKER_REVOKED\x108\x12\x19\n" +
 	"\x15REASON_REVOKES_FUTURE\x109\x12\x19\n" +
 	"\x15REASON_REVOKES_CALLER\x10:\x12\x18\n" +
-	"\x14REASON_STAYS_REVOKED\x10;\x12\x19\n" +
+	"\x14REASON_STAYS_REVOKED\x10;\x12\x12\n" +
+	"\rREASON_CLOSED\x10\x82\x01\x12\x19\n" +
 	"\x15REASON_SIGNER_CHANGED\x10<\x12\x19\n" +
 	"\x15REASON_NOT_OWN_BROKER\x10=\x12\x19\n" +
 	"\x15REASON_NO_OIDC_ISSUER\x10>\x12\x18\n" +
@@ -2779,40 +2800,41 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*ListRequests)(nil),    // 62: hexr.fsm.v1.ListRequests
 	(*DenyRequest)(nil),     // 63: hexr.fsm.v1.DenyRequest
 	(*Recover)(nil),         // 64: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 65: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 66: hexr.fsm.v1.BackupStored
-	(*AuditArchived)(nil),   // 67: hexr.fsm.v1.AuditArchived
-	(*AuditRemove)(nil),     // 68: hexr.fsm.v1.AuditRemove
-	(*AuditWitnessed)(nil),  // 69: hexr.fsm.v1.AuditWitnessed
-	(*WrongClass)(nil),      // 70: hexr.fsm.v1.WrongClass
-	(*RaiseLevel)(nil),      // 71: hexr.fsm.v1.RaiseLevel
-	(*Login)(nil),           // 72: hexr.fsm.v1.Login
-	(*BrokerToken)(nil),     // 73: hexr.fsm.v1.BrokerToken
-	(*OIDCAdd)(nil),         // 74: hexr.fsm.v1.OIDCAdd
-	(*OIDCRemove)(nil),      // 75: hexr.fsm.v1.OIDCRemove
-	(*OIDCSetKeys)(nil),     // 76: hexr.fsm.v1.OIDCSetKeys
-	(*VaultToken)(nil),      // 77: hexr.fsm.v1.VaultToken
-	(*RenewBegin)(nil),      // 78: hexr.fsm.v1.RenewBegin
-	(*RenewCommit)(nil),     // 79: hexr.fsm.v1.RenewCommit
-	(*Rollback)(nil),        // 80: hexr.fsm.v1.Rollback
-	(*SetClientSecret)(nil), // 81: hexr.fsm.v1.SetClientSecret
-	(*SetLimit)(nil),        // 82: hexr.fsm.v1.SetLimit
-	(*Receipt)(nil),         // 83: hexr.fsm.v1.Receipt
-	(*Secret)(nil),          // 84: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 85: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 86: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 87: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 88: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 89: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 90: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 91: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 92: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 93: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 94: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 95: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 96: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 97: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 98: hexr.fsm.v1.SVIDGrant
+	(*Open)(nil),            // 65: hexr.fsm.v1.Open
+	(*BackupCreate)(nil),    // 66: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 67: hexr.fsm.v1.BackupStored
+	(*AuditArchived)(nil),   // 68: hexr.fsm.v1.AuditArchived
+	(*AuditRemove)(nil),     // 69: hexr.fsm.v1.AuditRemove
+	(*AuditWitnessed)(nil),  // 70: hexr.fsm.v1.AuditWitnessed
+	(*WrongClass)(nil),      // 71: hexr.fsm.v1.WrongClass
+	(*RaiseLevel)(nil),      // 72: hexr.fsm.v1.RaiseLevel
+	(*Login)(nil),           // 73: hexr.fsm.v1.Login
+	(*BrokerToken)(nil),     // 74: hexr.fsm.v1.BrokerToken
+	(*OIDCAdd)(nil),         // 75: hexr.fsm.v1.OIDCAdd
+	(*OIDCRemove)(nil),      // 76: hexr.fsm.v1.OIDCRemove
+	(*OIDCSetKeys)(nil),     // 77: hexr.fsm.v1.OIDCSetKeys
+	(*VaultToken)(nil),      // 78: hexr.fsm.v1.VaultToken
+	(*RenewBegin)(nil),      // 79: hexr.fsm.v1.RenewBegin
+	(*RenewCommit)(nil),     // 80: hexr.fsm.v1.RenewCommit
+	(*Rollback)(nil),        // 81: hexr.fsm.v1.Rollback
+	(*SetClientSecret)(nil), // 82: hexr.fsm.v1.SetClientSecret
+	(*SetLimit)(nil),        // 83: hexr.fsm.v1.SetLimit
+	(*Receipt)(nil),         // 84: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 85: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 86: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 87: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 88: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 89: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 90: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 91: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 92: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 93: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 94: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 95: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 96: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 97: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 98: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 99: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2876,48 +2898,49 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	62, // 58: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
 	63, // 59: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
 	64, // 60: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
-	65, // 61: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
-	66, // 62: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
-	67, // 63: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
-	68, // 64: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
-	69, // 65: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
-	70, // 66: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
-	71, // 67: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
-	72, // 68: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
-	73, // 69: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
-	74, // 70: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
-	75, // 71: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
-	76, // 72: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
-	77, // 73: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
-	78, // 74: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
-	79, // 75: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
-	80, // 76: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
-	81, // 77: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
-	82, // 78: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
-	1,  // 79: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 80: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	83, // 81: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
-	84, // 82: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	85, // 83: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	86, // 84: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	87, // 85: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	88, // 86: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	89, // 87: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	90, // 88: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	91, // 89: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	92, // 90: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	93, // 91: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	94, // 92: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	95, // 93: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	96, // 94: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	97, // 95: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	98, // 96: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 97: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	65, // 61: hexr.fsm.v1.Access.open:type_name -> hexr.fsm.v1.Open
+	66, // 62: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
+	67, // 63: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
+	68, // 64: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
+	69, // 65: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
+	70, // 66: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
+	71, // 67: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
+	72, // 68: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
+	73, // 69: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
+	74, // 70: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
+	75, // 71: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
+	76, // 72: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
+	77, // 73: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
+	78, // 74: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
+	79, // 75: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
+	80, // 76: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
+	81, // 77: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
+	82, // 78: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
+	83, // 79: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
+	1,  // 80: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 81: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	84, // 82: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	85, // 83: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	86, // 84: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	87, // 85: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	88, // 86: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	89, // 87: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	90, // 88: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	91, // 89: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	92, // 90: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	93, // 91: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	94, // 92: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	95, // 93: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	96, // 94: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	97, // 95: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	98, // 96: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	99, // 97: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 98: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2983,6 +3006,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_ListRequests)(nil),
 		(*Access_DenyRequest)(nil),
 		(*Access_Recover)(nil),
+		(*Access_Open)(nil),
 		(*Access_BackupCreate)(nil),
 		(*Access_BackupStored)(nil),
 		(*Access_AuditArchived)(nil),

@@ -480,6 +480,7 @@ type Meta struct {
 	ValueKeyUses  []*KeyUses             `protobuf:"bytes,11,rep,name=value_key_uses,json=valueKeyUses,proto3" json:"value_key_uses,omitempty"`   // ascending by key
 	Overdue       uint64                 `protobuf:"varint,12,opt,name=overdue,proto3" json:"overdue,omitempty"`                                  // rotations
 	Epoch         *Epoch                 `protobuf:"bytes,13,opt,name=epoch,proto3" json:"epoch,omitempty"`                                       // unset: the cluster was never recovered
+	Closed        bool                   `protobuf:"varint,55,opt,name=closed,proto3" json:"closed,omitempty"`                                    // to agents, until an operator opens the cluster
 	LastBackup    int64                  `protobuf:"varint,20,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`          // how new the newest backup is; 0: there is none
 	ArchivedRows  uint64                 `protobuf:"varint,30,opt,name=archived_rows,json=archivedRows,proto3" json:"archived_rows,omitempty"`    // an archive has the audit rows before this one
 	RemovedRows   uint64                 `protobuf:"varint,31,opt,name=removed_rows,json=removedRows,proto3" json:"removed_rows,omitempty"`       // the nodes don't have the audit rows before this one any more
@@ -589,6 +590,13 @@ func (x *Meta) GetEpoch() *Epoch {
 		return x.Epoch
 	}
 	return nil
+}
+
+func (x *Meta) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
 }
 
 func (x *Meta) GetLastBackup() int64 {
@@ -3629,7 +3637,7 @@ var File_fsm_fsmpb_state_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\xd0\x04\n" +
+	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\xe8\x04\n" +
 	"\x04Meta\x12!\n" +
 	"\ftrust_domain\x18\x03 \x01(\tR\vtrustDomain\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
@@ -3641,7 +3649,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	" \x03(\v2\x11.hexr.fsm.v1.MarkR\x05marks\x12:\n" +
 	"\x0evalue_key_uses\x18\v \x03(\v2\x14.hexr.fsm.v1.KeyUsesR\fvalueKeyUses\x12\x18\n" +
 	"\aoverdue\x18\f \x01(\x04R\aoverdue\x12(\n" +
-	"\x05epoch\x18\r \x01(\v2\x12.hexr.fsm.v1.EpochR\x05epoch\x12\x1f\n" +
+	"\x05epoch\x18\r \x01(\v2\x12.hexr.fsm.v1.EpochR\x05epoch\x12\x16\n" +
+	"\x06closed\x187 \x01(\bR\x06closed\x12\x1f\n" +
 	"\vlast_backup\x18\x14 \x01(\x03R\n" +
 	"lastBackup\x12#\n" +
 	"\rarchived_rows\x18\x1e \x01(\x04R\farchivedRows\x12!\n" +

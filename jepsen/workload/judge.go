@@ -15,7 +15,7 @@ var errNoClient = errors.New("no call")
 
 // certain lists the reasons that guarantee that nothing was applied.
 var certain = []string{
-	"NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "NO_IDENTITY",
+	"NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "CLOSED", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "NO_IDENTITY",
 	"INVALID_ARGUMENT", "QUOTA", "DISK_LOW", "LIMIT_REACHED",
 }
 

@@ -230,6 +230,7 @@ type StatusResponse struct {
 	RotationsOverdue uint64                 `protobuf:"varint,46,opt,name=rotations_overdue,json=rotationsOverdue,proto3" json:"rotations_overdue,omitempty"`   // secrets whose rotation is overdue
 	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                      // the time of the newest backup; unset: there is none
 	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                  // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
+	Closed           bool                   `protobuf:"varint,70,opt,name=closed,proto3" json:"closed,omitempty"`                                               // to agents, from a recovery or restore until an operator calls Open
 	Level            uint32                 `protobuf:"varint,52,opt,name=level,proto3" json:"level,omitempty"`                                                 // the cluster's feature level
 	MaxLevel         uint32                 `protobuf:"varint,53,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                           // the highest feature level that this node supports
 	LastArchive      *timestamppb.Timestamp `protobuf:"bytes,54,opt,name=last_archive,json=lastArchive,proto3" json:"last_archive,omitempty"`                   // when an archive last got audit rows; unset: never
@@ -406,6 +407,13 @@ func (x *StatusResponse) GetEpoch() string {
 		return x.Epoch
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
 }
 
 func (x *StatusResponse) GetLevel() uint32 {
@@ -1205,6 +1213,94 @@ func (x *FinishUpgradeResponse) GetPreviousLevel() uint32 {
 	return 0
 }
 
+type OpenRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RequestId     []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenRequest) Reset() {
+	*x = OpenRequest{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenRequest) ProtoMessage() {}
+
+func (x *OpenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
+func (*OpenRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *OpenRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type OpenResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AlreadyOpen   bool                   `protobuf:"varint,1,opt,name=already_open,json=alreadyOpen,proto3" json:"already_open,omitempty"` // there was nothing to do
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenResponse) Reset() {
+	*x = OpenResponse{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenResponse) ProtoMessage() {}
+
+func (x *OpenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
+func (*OpenResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *OpenResponse) GetAlreadyOpen() bool {
+	if x != nil {
+		return x.AlreadyOpen
+	}
+	return false
+}
+
 type RequireLevelRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Level         uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
@@ -1214,7 +1310,7 @@ type RequireLevelRequest struct {
 
 func (x *RequireLevelRequest) Reset() {
 	*x = RequireLevelRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1322,7 @@ func (x *RequireLevelRequest) String() string {
 func (*RequireLevelRequest) ProtoMessage() {}
 
 func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1335,7 @@ func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelRequest.ProtoReflect.Descriptor instead.
 func (*RequireLevelRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RequireLevelRequest) GetLevel() uint32 {
@@ -1257,7 +1353,7 @@ type RequireLevelResponse struct {
 
 func (x *RequireLevelResponse) Reset() {
 	*x = RequireLevelResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1269,7 +1365,7 @@ func (x *RequireLevelResponse) String() string {
 func (*RequireLevelResponse) ProtoMessage() {}
 
 func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1282,7 +1378,7 @@ func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelResponse.ProtoReflect.Descriptor instead.
 func (*RequireLevelResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 // CreateTokenRequest has no request_id. A retry makes another token, which is harmless: nobody knows the one whose
@@ -1298,7 +1394,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1406,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1419,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateTokenRequest) GetNodeId() string {
@@ -1360,7 +1456,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1372,7 +1468,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1385,7 +1481,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -1431,7 +1527,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1539,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1552,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 type ListTokensResponse struct {
@@ -1468,7 +1564,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1576,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1589,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -1517,7 +1613,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1625,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1638,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Token) GetId() string {
@@ -1597,7 +1693,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1705,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1718,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -1647,7 +1743,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1659,7 +1755,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1672,7 +1768,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 type GetSettingsRequest struct {
@@ -1683,7 +1779,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1791,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1804,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type GetSettingsResponse struct {
@@ -1720,7 +1816,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1828,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1841,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetSettingsResponse) GetSettings() map[string]string {
@@ -1766,7 +1862,7 @@ type SetSettingRequest struct {
 
 func (x *SetSettingRequest) Reset() {
 	*x = SetSettingRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1874,7 @@ func (x *SetSettingRequest) String() string {
 func (*SetSettingRequest) ProtoMessage() {}
 
 func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1887,7 @@ func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingRequest.ProtoReflect.Descriptor instead.
 func (*SetSettingRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SetSettingRequest) GetName() string {
@@ -1824,7 +1920,7 @@ type SetSettingResponse struct {
 
 func (x *SetSettingResponse) Reset() {
 	*x = SetSettingResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1932,7 @@ func (x *SetSettingResponse) String() string {
 func (*SetSettingResponse) ProtoMessage() {}
 
 func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1945,7 @@ func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingResponse.ProtoReflect.Descriptor instead.
 func (*SetSettingResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SetSettingResponse) GetSettings() map[string]string {
@@ -1872,7 +1968,7 @@ type BlockRequest struct {
 
 func (x *BlockRequest) Reset() {
 	*x = BlockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1884,7 +1980,7 @@ func (x *BlockRequest) String() string {
 func (*BlockRequest) ProtoMessage() {}
 
 func (x *BlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1897,7 +1993,7 @@ func (x *BlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRequest.ProtoReflect.Descriptor instead.
 func (*BlockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *BlockRequest) GetSubject() string {
@@ -1929,7 +2025,7 @@ type BlockResponse struct {
 
 func (x *BlockResponse) Reset() {
 	*x = BlockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2037,7 @@ func (x *BlockResponse) String() string {
 func (*BlockResponse) ProtoMessage() {}
 
 func (x *BlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2050,7 @@ func (x *BlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockResponse.ProtoReflect.Descriptor instead.
 func (*BlockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 type UnblockRequest struct {
@@ -1967,7 +2063,7 @@ type UnblockRequest struct {
 
 func (x *UnblockRequest) Reset() {
 	*x = UnblockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2075,7 @@ func (x *UnblockRequest) String() string {
 func (*UnblockRequest) ProtoMessage() {}
 
 func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2088,7 @@ func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockRequest.ProtoReflect.Descriptor instead.
 func (*UnblockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UnblockRequest) GetSubject() string {
@@ -2017,7 +2113,7 @@ type UnblockResponse struct {
 
 func (x *UnblockResponse) Reset() {
 	*x = UnblockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2125,7 @@ func (x *UnblockResponse) String() string {
 func (*UnblockResponse) ProtoMessage() {}
 
 func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2138,7 @@ func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockResponse.ProtoReflect.Descriptor instead.
 func (*UnblockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 type ListBlocksRequest struct {
@@ -2053,7 +2149,7 @@ type ListBlocksRequest struct {
 
 func (x *ListBlocksRequest) Reset() {
 	*x = ListBlocksRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2065,7 +2161,7 @@ func (x *ListBlocksRequest) String() string {
 func (*ListBlocksRequest) ProtoMessage() {}
 
 func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2078,7 +2174,7 @@ func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksRequest.ProtoReflect.Descriptor instead.
 func (*ListBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 type ListBlocksResponse struct {
@@ -2091,7 +2187,7 @@ type ListBlocksResponse struct {
 
 func (x *ListBlocksResponse) Reset() {
 	*x = ListBlocksResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2103,7 +2199,7 @@ func (x *ListBlocksResponse) String() string {
 func (*ListBlocksResponse) ProtoMessage() {}
 
 func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2116,7 +2212,7 @@ func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ListBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListBlocksResponse) GetSubjects() []string {
@@ -2144,7 +2240,7 @@ type Revocation struct {
 
 func (x *Revocation) Reset() {
 	*x = Revocation{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2252,7 @@ func (x *Revocation) String() string {
 func (*Revocation) ProtoMessage() {}
 
 func (x *Revocation) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2265,7 @@ func (x *Revocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
 func (*Revocation) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Revocation) GetSubject() string {
@@ -2205,7 +2301,7 @@ type IdentityRule struct {
 
 func (x *IdentityRule) Reset() {
 	*x = IdentityRule{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2313,7 @@ func (x *IdentityRule) String() string {
 func (*IdentityRule) ProtoMessage() {}
 
 func (x *IdentityRule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2326,7 @@ func (x *IdentityRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRule.ProtoReflect.Descriptor instead.
 func (*IdentityRule) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *IdentityRule) GetNumber() uint32 {
@@ -2299,7 +2395,7 @@ type AddIdentityRequest struct {
 
 func (x *AddIdentityRequest) Reset() {
 	*x = AddIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2407,7 @@ func (x *AddIdentityRequest) String() string {
 func (*AddIdentityRequest) ProtoMessage() {}
 
 func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2420,7 @@ func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityRequest.ProtoReflect.Descriptor instead.
 func (*AddIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AddIdentityRequest) GetRule() *IdentityRule {
@@ -2350,7 +2446,7 @@ type AddIdentityResponse struct {
 
 func (x *AddIdentityResponse) Reset() {
 	*x = AddIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2458,7 @@ func (x *AddIdentityResponse) String() string {
 func (*AddIdentityResponse) ProtoMessage() {}
 
 func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2471,7 @@ func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityResponse.ProtoReflect.Descriptor instead.
 func (*AddIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AddIdentityResponse) GetRule() *IdentityRule {
@@ -2395,7 +2491,7 @@ type RemoveIdentityRequest struct {
 
 func (x *RemoveIdentityRequest) Reset() {
 	*x = RemoveIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2407,7 +2503,7 @@ func (x *RemoveIdentityRequest) String() string {
 func (*RemoveIdentityRequest) ProtoMessage() {}
 
 func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2420,7 +2516,7 @@ func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RemoveIdentityRequest) GetId() string {
@@ -2445,7 +2541,7 @@ type RemoveIdentityResponse struct {
 
 func (x *RemoveIdentityResponse) Reset() {
 	*x = RemoveIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2553,7 @@ func (x *RemoveIdentityResponse) String() string {
 func (*RemoveIdentityResponse) ProtoMessage() {}
 
 func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2566,7 @@ func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 type ListIdentitiesRequest struct {
@@ -2481,7 +2577,7 @@ type ListIdentitiesRequest struct {
 
 func (x *ListIdentitiesRequest) Reset() {
 	*x = ListIdentitiesRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2589,7 @@ func (x *ListIdentitiesRequest) String() string {
 func (*ListIdentitiesRequest) ProtoMessage() {}
 
 func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2602,7 @@ func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesRequest.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 type ListIdentitiesResponse struct {
@@ -2519,7 +2615,7 @@ type ListIdentitiesResponse struct {
 
 func (x *ListIdentitiesResponse) Reset() {
 	*x = ListIdentitiesResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2627,7 @@ func (x *ListIdentitiesResponse) String() string {
 func (*ListIdentitiesResponse) ProtoMessage() {}
 
 func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2640,7 @@ func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesResponse.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListIdentitiesResponse) GetRules() []*IdentityRule {
@@ -2572,7 +2668,7 @@ type RefusedIdentity struct {
 
 func (x *RefusedIdentity) Reset() {
 	*x = RefusedIdentity{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2680,7 @@ func (x *RefusedIdentity) String() string {
 func (*RefusedIdentity) ProtoMessage() {}
 
 func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2693,7 @@ func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedIdentity.ProtoReflect.Descriptor instead.
 func (*RefusedIdentity) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RefusedIdentity) GetId() string {
@@ -2630,7 +2726,7 @@ type TestIdentityRequest struct {
 
 func (x *TestIdentityRequest) Reset() {
 	*x = TestIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2642,7 +2738,7 @@ func (x *TestIdentityRequest) String() string {
 func (*TestIdentityRequest) ProtoMessage() {}
 
 func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2655,7 +2751,7 @@ func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityRequest.ProtoReflect.Descriptor instead.
 func (*TestIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *TestIdentityRequest) GetId() string {
@@ -2680,7 +2776,7 @@ type TestIdentityResponse struct {
 
 func (x *TestIdentityResponse) Reset() {
 	*x = TestIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2692,7 +2788,7 @@ func (x *TestIdentityResponse) String() string {
 func (*TestIdentityResponse) ProtoMessage() {}
 
 func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2705,7 +2801,7 @@ func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityResponse.ProtoReflect.Descriptor instead.
 func (*TestIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TestIdentityResponse) GetClass() string {
@@ -2765,7 +2861,7 @@ type KeysStatusRequest struct {
 
 func (x *KeysStatusRequest) Reset() {
 	*x = KeysStatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2777,7 +2873,7 @@ func (x *KeysStatusRequest) String() string {
 func (*KeysStatusRequest) ProtoMessage() {}
 
 func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2790,7 +2886,7 @@ func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeysStatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 type KeysStatusResponse struct {
@@ -2802,7 +2898,7 @@ type KeysStatusResponse struct {
 
 func (x *KeysStatusResponse) Reset() {
 	*x = KeysStatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +2910,7 @@ func (x *KeysStatusResponse) String() string {
 func (*KeysStatusResponse) ProtoMessage() {}
 
 func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +2923,7 @@ func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusResponse.ProtoReflect.Descriptor instead.
 func (*KeysStatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeysStatusResponse) GetKeys() []*Key {
@@ -2856,7 +2952,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2868,7 +2964,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2881,7 +2977,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Key) GetKind() string {
@@ -2974,7 +3070,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3082,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3095,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *KeyUse) GetNode() string {
@@ -3047,7 +3143,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3059,7 +3155,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3072,7 +3168,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RotateKeysRequest) GetKind() string {
@@ -3098,7 +3194,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3110,7 +3206,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3123,7 +3219,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RotateKeysResponse) GetKeys() []*Key {
@@ -3146,7 +3242,7 @@ type ActivateKeyRequest struct {
 
 func (x *ActivateKeyRequest) Reset() {
 	*x = ActivateKeyRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3158,7 +3254,7 @@ func (x *ActivateKeyRequest) String() string {
 func (*ActivateKeyRequest) ProtoMessage() {}
 
 func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3267,7 @@ func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyRequest.ProtoReflect.Descriptor instead.
 func (*ActivateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ActivateKeyRequest) GetId() string {
@@ -3204,7 +3300,7 @@ type ActivateKeyResponse struct {
 
 func (x *ActivateKeyResponse) Reset() {
 	*x = ActivateKeyResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3216,7 +3312,7 @@ func (x *ActivateKeyResponse) String() string {
 func (*ActivateKeyResponse) ProtoMessage() {}
 
 func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3229,7 +3325,7 @@ func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyResponse.ProtoReflect.Descriptor instead.
 func (*ActivateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ActivateKeyResponse) GetKey() *Key {
@@ -3247,7 +3343,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3355,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3368,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 // BackupResponse is a part of a backup. The first one has no data.
@@ -3289,7 +3385,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3397,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3410,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *BackupResponse) GetClusterId() string {
@@ -3362,7 +3458,7 @@ type BackupStoredRequest struct {
 
 func (x *BackupStoredRequest) Reset() {
 	*x = BackupStoredRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3470,7 @@ func (x *BackupStoredRequest) String() string {
 func (*BackupStoredRequest) ProtoMessage() {}
 
 func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3483,7 @@ func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredRequest.ProtoReflect.Descriptor instead.
 func (*BackupStoredRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BackupStoredRequest) GetTime() *timestamppb.Timestamp {
@@ -3412,7 +3508,7 @@ type BackupStoredResponse struct {
 
 func (x *BackupStoredResponse) Reset() {
 	*x = BackupStoredResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3424,7 +3520,7 @@ func (x *BackupStoredResponse) String() string {
 func (*BackupStoredResponse) ProtoMessage() {}
 
 func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[57]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3437,7 +3533,7 @@ func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredResponse.ProtoReflect.Descriptor instead.
 func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 // ReportBackupsRequest has no error text, which could quote a bucket's credentials.
@@ -3452,7 +3548,7 @@ type ReportBackupsRequest struct {
 
 func (x *ReportBackupsRequest) Reset() {
 	*x = ReportBackupsRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3560,7 @@ func (x *ReportBackupsRequest) String() string {
 func (*ReportBackupsRequest) ProtoMessage() {}
 
 func (x *ReportBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[58]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3573,7 @@ func (x *ReportBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ReportBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReportBackupsRequest) GetEvery() *durationpb.Duration {
@@ -3509,7 +3605,7 @@ type ReportBackupsResponse struct {
 
 func (x *ReportBackupsResponse) Reset() {
 	*x = ReportBackupsResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3617,7 @@ func (x *ReportBackupsResponse) String() string {
 func (*ReportBackupsResponse) ProtoMessage() {}
 
 func (x *ReportBackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[59]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3630,7 @@ func (x *ReportBackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportBackupsResponse.ProtoReflect.Descriptor instead.
 func (*ReportBackupsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 var File_api_hexr_v1_cluster_proto protoreflect.FileDescriptor
@@ -3551,7 +3647,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\xc0\b\n" +
+	"\rStatusRequest\"\xd8\b\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3576,7 +3672,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x11rotations_overdue\x18. \x01(\x04R\x10rotationsOverdue\x12;\n" +
 	"\vlast_backup\x182 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"lastBackup\x12\x14\n" +
-	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x14\n" +
+	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x16\n" +
+	"\x06closed\x18F \x01(\bR\x06closed\x12\x14\n" +
 	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x185 \x01(\rR\bmaxLevel\x12=\n" +
 	"\flast_archive\x186 \x01(\v2\x1a.google.protobuf.TimestampR\vlastArchive\x12,\n" +
@@ -3646,7 +3743,12 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x14FinishUpgradeRequest\"T\n" +
 	"\x15FinishUpgradeResponse\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12%\n" +
-	"\x0eprevious_level\x18\x02 \x01(\rR\rpreviousLevel\"+\n" +
+	"\x0eprevious_level\x18\x02 \x01(\rR\rpreviousLevel\",\n" +
+	"\vOpenRequest\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x01 \x01(\fR\trequestId\"1\n" +
+	"\fOpenResponse\x12!\n" +
+	"\falready_open\x18\x01 \x01(\bR\valreadyOpen\"+\n" +
 	"\x13RequireLevelRequest\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"\x16\n" +
 	"\x14RequireLevelResponse\"\x7f\n" +
@@ -3814,7 +3916,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\xc8\x01\x01\xaa\x01\x042\x02\b\x01R\x05every\x12\x18\n" +
 	"\afailing\x18\x02 \x01(\bR\afailing\x12$\n" +
 	"\x0eshort_of_space\x18\x03 \x01(\bR\fshortOfSpace\"\x17\n" +
-	"\x15ReportBackupsResponse2\x98\x0e\n" +
+	"\x15ReportBackupsResponse2\xcd\x0e\n" +
 	"\aCluster\x123\n" +
 	"\x04Init\x12\x14.hexr.v1.InitRequest\x1a\x15.hexr.v1.InitResponse\x129\n" +
 	"\x06Status\x12\x16.hexr.v1.StatusRequest\x1a\x17.hexr.v1.StatusResponse\x12<\n" +
@@ -3822,7 +3924,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\fRemoveMember\x12\x1c.hexr.v1.RemoveMemberRequest\x1a\x1d.hexr.v1.RemoveMemberResponse\x12]\n" +
 	"\x12TransferLeadership\x12\".hexr.v1.TransferLeadershipRequest\x1a#.hexr.v1.TransferLeadershipResponse\x12N\n" +
 	"\rFinishUpgrade\x12\x1d.hexr.v1.FinishUpgradeRequest\x1a\x1e.hexr.v1.FinishUpgradeResponse\x12K\n" +
-	"\fRequireLevel\x12\x1c.hexr.v1.RequireLevelRequest\x1a\x1d.hexr.v1.RequireLevelResponse\x12H\n" +
+	"\fRequireLevel\x12\x1c.hexr.v1.RequireLevelRequest\x1a\x1d.hexr.v1.RequireLevelResponse\x123\n" +
+	"\x04Open\x12\x14.hexr.v1.OpenRequest\x1a\x15.hexr.v1.OpenResponse\x12H\n" +
 	"\vCreateToken\x12\x1b.hexr.v1.CreateTokenRequest\x1a\x1c.hexr.v1.CreateTokenResponse\x12E\n" +
 	"\n" +
 	"ListTokens\x12\x1a.hexr.v1.ListTokensRequest\x1a\x1b.hexr.v1.ListTokensResponse\x12H\n" +
@@ -3859,7 +3962,7 @@ func file_api_hexr_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_cluster_proto_rawDescData
 }
 
-var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*InitRequest)(nil),                // 0: hexr.v1.InitRequest
 	(*InitialToken)(nil),               // 1: hexr.v1.InitialToken
@@ -3877,150 +3980,154 @@ var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*TransferLeadershipResponse)(nil), // 13: hexr.v1.TransferLeadershipResponse
 	(*FinishUpgradeRequest)(nil),       // 14: hexr.v1.FinishUpgradeRequest
 	(*FinishUpgradeResponse)(nil),      // 15: hexr.v1.FinishUpgradeResponse
-	(*RequireLevelRequest)(nil),        // 16: hexr.v1.RequireLevelRequest
-	(*RequireLevelResponse)(nil),       // 17: hexr.v1.RequireLevelResponse
-	(*CreateTokenRequest)(nil),         // 18: hexr.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 19: hexr.v1.CreateTokenResponse
-	(*ListTokensRequest)(nil),          // 20: hexr.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),         // 21: hexr.v1.ListTokensResponse
-	(*Token)(nil),                      // 22: hexr.v1.Token
-	(*RevokeTokenRequest)(nil),         // 23: hexr.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),        // 24: hexr.v1.RevokeTokenResponse
-	(*GetSettingsRequest)(nil),         // 25: hexr.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),        // 26: hexr.v1.GetSettingsResponse
-	(*SetSettingRequest)(nil),          // 27: hexr.v1.SetSettingRequest
-	(*SetSettingResponse)(nil),         // 28: hexr.v1.SetSettingResponse
-	(*BlockRequest)(nil),               // 29: hexr.v1.BlockRequest
-	(*BlockResponse)(nil),              // 30: hexr.v1.BlockResponse
-	(*UnblockRequest)(nil),             // 31: hexr.v1.UnblockRequest
-	(*UnblockResponse)(nil),            // 32: hexr.v1.UnblockResponse
-	(*ListBlocksRequest)(nil),          // 33: hexr.v1.ListBlocksRequest
-	(*ListBlocksResponse)(nil),         // 34: hexr.v1.ListBlocksResponse
-	(*Revocation)(nil),                 // 35: hexr.v1.Revocation
-	(*IdentityRule)(nil),               // 36: hexr.v1.IdentityRule
-	(*AddIdentityRequest)(nil),         // 37: hexr.v1.AddIdentityRequest
-	(*AddIdentityResponse)(nil),        // 38: hexr.v1.AddIdentityResponse
-	(*RemoveIdentityRequest)(nil),      // 39: hexr.v1.RemoveIdentityRequest
-	(*RemoveIdentityResponse)(nil),     // 40: hexr.v1.RemoveIdentityResponse
-	(*ListIdentitiesRequest)(nil),      // 41: hexr.v1.ListIdentitiesRequest
-	(*ListIdentitiesResponse)(nil),     // 42: hexr.v1.ListIdentitiesResponse
-	(*RefusedIdentity)(nil),            // 43: hexr.v1.RefusedIdentity
-	(*TestIdentityRequest)(nil),        // 44: hexr.v1.TestIdentityRequest
-	(*TestIdentityResponse)(nil),       // 45: hexr.v1.TestIdentityResponse
-	(*KeysStatusRequest)(nil),          // 46: hexr.v1.KeysStatusRequest
-	(*KeysStatusResponse)(nil),         // 47: hexr.v1.KeysStatusResponse
-	(*Key)(nil),                        // 48: hexr.v1.Key
-	(*KeyUse)(nil),                     // 49: hexr.v1.KeyUse
-	(*RotateKeysRequest)(nil),          // 50: hexr.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),         // 51: hexr.v1.RotateKeysResponse
-	(*ActivateKeyRequest)(nil),         // 52: hexr.v1.ActivateKeyRequest
-	(*ActivateKeyResponse)(nil),        // 53: hexr.v1.ActivateKeyResponse
-	(*BackupRequest)(nil),              // 54: hexr.v1.BackupRequest
-	(*BackupResponse)(nil),             // 55: hexr.v1.BackupResponse
-	(*BackupStoredRequest)(nil),        // 56: hexr.v1.BackupStoredRequest
-	(*BackupStoredResponse)(nil),       // 57: hexr.v1.BackupStoredResponse
-	(*ReportBackupsRequest)(nil),       // 58: hexr.v1.ReportBackupsRequest
-	(*ReportBackupsResponse)(nil),      // 59: hexr.v1.ReportBackupsResponse
-	nil,                                // 60: hexr.v1.GetSettingsResponse.SettingsEntry
-	nil,                                // 61: hexr.v1.SetSettingResponse.SettingsEntry
-	(*timestamppb.Timestamp)(nil),      // 62: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 63: google.protobuf.Duration
+	(*OpenRequest)(nil),                // 16: hexr.v1.OpenRequest
+	(*OpenResponse)(nil),               // 17: hexr.v1.OpenResponse
+	(*RequireLevelRequest)(nil),        // 18: hexr.v1.RequireLevelRequest
+	(*RequireLevelResponse)(nil),       // 19: hexr.v1.RequireLevelResponse
+	(*CreateTokenRequest)(nil),         // 20: hexr.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 21: hexr.v1.CreateTokenResponse
+	(*ListTokensRequest)(nil),          // 22: hexr.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),         // 23: hexr.v1.ListTokensResponse
+	(*Token)(nil),                      // 24: hexr.v1.Token
+	(*RevokeTokenRequest)(nil),         // 25: hexr.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),        // 26: hexr.v1.RevokeTokenResponse
+	(*GetSettingsRequest)(nil),         // 27: hexr.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),        // 28: hexr.v1.GetSettingsResponse
+	(*SetSettingRequest)(nil),          // 29: hexr.v1.SetSettingRequest
+	(*SetSettingResponse)(nil),         // 30: hexr.v1.SetSettingResponse
+	(*BlockRequest)(nil),               // 31: hexr.v1.BlockRequest
+	(*BlockResponse)(nil),              // 32: hexr.v1.BlockResponse
+	(*UnblockRequest)(nil),             // 33: hexr.v1.UnblockRequest
+	(*UnblockResponse)(nil),            // 34: hexr.v1.UnblockResponse
+	(*ListBlocksRequest)(nil),          // 35: hexr.v1.ListBlocksRequest
+	(*ListBlocksResponse)(nil),         // 36: hexr.v1.ListBlocksResponse
+	(*Revocation)(nil),                 // 37: hexr.v1.Revocation
+	(*IdentityRule)(nil),               // 38: hexr.v1.IdentityRule
+	(*AddIdentityRequest)(nil),         // 39: hexr.v1.AddIdentityRequest
+	(*AddIdentityResponse)(nil),        // 40: hexr.v1.AddIdentityResponse
+	(*RemoveIdentityRequest)(nil),      // 41: hexr.v1.RemoveIdentityRequest
+	(*RemoveIdentityResponse)(nil),     // 42: hexr.v1.RemoveIdentityResponse
+	(*ListIdentitiesRequest)(nil),      // 43: hexr.v1.ListIdentitiesRequest
+	(*ListIdentitiesResponse)(nil),     // 44: hexr.v1.ListIdentitiesResponse
+	(*RefusedIdentity)(nil),            // 45: hexr.v1.RefusedIdentity
+	(*TestIdentityRequest)(nil),        // 46: hexr.v1.TestIdentityRequest
+	(*TestIdentityResponse)(nil),       // 47: hexr.v1.TestIdentityResponse
+	(*KeysStatusRequest)(nil),          // 48: hexr.v1.KeysStatusRequest
+	(*KeysStatusResponse)(nil),         // 49: hexr.v1.KeysStatusResponse
+	(*Key)(nil),                        // 50: hexr.v1.Key
+	(*KeyUse)(nil),                     // 51: hexr.v1.KeyUse
+	(*RotateKeysRequest)(nil),          // 52: hexr.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),         // 53: hexr.v1.RotateKeysResponse
+	(*ActivateKeyRequest)(nil),         // 54: hexr.v1.ActivateKeyRequest
+	(*ActivateKeyResponse)(nil),        // 55: hexr.v1.ActivateKeyResponse
+	(*BackupRequest)(nil),              // 56: hexr.v1.BackupRequest
+	(*BackupResponse)(nil),             // 57: hexr.v1.BackupResponse
+	(*BackupStoredRequest)(nil),        // 58: hexr.v1.BackupStoredRequest
+	(*BackupStoredResponse)(nil),       // 59: hexr.v1.BackupStoredResponse
+	(*ReportBackupsRequest)(nil),       // 60: hexr.v1.ReportBackupsRequest
+	(*ReportBackupsResponse)(nil),      // 61: hexr.v1.ReportBackupsResponse
+	nil,                                // 62: hexr.v1.GetSettingsResponse.SettingsEntry
+	nil,                                // 63: hexr.v1.SetSettingResponse.SettingsEntry
+	(*timestamppb.Timestamp)(nil),      // 64: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 65: google.protobuf.Duration
 }
 var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	1,  // 0: hexr.v1.InitRequest.tokens:type_name -> hexr.v1.InitialToken
-	62, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
-	62, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
-	62, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
-	63, // 4: hexr.v1.StatusResponse.slow_write:type_name -> google.protobuf.Duration
-	62, // 5: hexr.v1.StatusResponse.scrubbed_at:type_name -> google.protobuf.Timestamp
-	62, // 6: hexr.v1.StatusResponse.ca_expires_at:type_name -> google.protobuf.Timestamp
+	64, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
+	64, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
+	64, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
+	65, // 4: hexr.v1.StatusResponse.slow_write:type_name -> google.protobuf.Duration
+	64, // 5: hexr.v1.StatusResponse.scrubbed_at:type_name -> google.protobuf.Timestamp
+	64, // 6: hexr.v1.StatusResponse.ca_expires_at:type_name -> google.protobuf.Timestamp
 	9,  // 7: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
 	8,  // 8: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
 	7,  // 9: hexr.v1.MembersResponse.backup_reports:type_name -> hexr.v1.BackupReport
-	62, // 10: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
-	63, // 11: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
-	62, // 12: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	63, // 13: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
-	62, // 14: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
-	63, // 15: hexr.v1.Member.clock_skew:type_name -> google.protobuf.Duration
-	63, // 16: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	62, // 17: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	22, // 18: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	62, // 19: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	62, // 20: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 21: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	61, // 22: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	62, // 23: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
-	35, // 24: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
-	62, // 25: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
-	62, // 26: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	36, // 27: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	36, // 28: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	36, // 29: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	43, // 30: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	62, // 31: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	48, // 32: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	62, // 33: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	62, // 34: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	62, // 35: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	49, // 36: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	48, // 37: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	48, // 38: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	62, // 39: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	62, // 40: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	63, // 41: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
+	64, // 10: hexr.v1.BackupReport.time:type_name -> google.protobuf.Timestamp
+	65, // 11: hexr.v1.BackupReport.every:type_name -> google.protobuf.Duration
+	64, // 12: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	65, // 13: hexr.v1.Member.slow_write:type_name -> google.protobuf.Duration
+	64, // 14: hexr.v1.Member.scrubbed_at:type_name -> google.protobuf.Timestamp
+	65, // 15: hexr.v1.Member.clock_skew:type_name -> google.protobuf.Duration
+	65, // 16: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	64, // 17: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	24, // 18: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	64, // 19: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	64, // 20: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	62, // 21: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	63, // 22: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	64, // 23: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	37, // 24: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	64, // 25: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	64, // 26: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	38, // 27: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	38, // 28: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	38, // 29: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	45, // 30: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	64, // 31: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	50, // 32: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	64, // 33: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	64, // 34: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	64, // 35: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	51, // 36: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	50, // 37: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	50, // 38: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	64, // 39: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	64, // 40: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	65, // 41: hexr.v1.ReportBackupsRequest.every:type_name -> google.protobuf.Duration
 	0,  // 42: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
 	3,  // 43: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
 	5,  // 44: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
 	10, // 45: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
 	12, // 46: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
 	14, // 47: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	16, // 48: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	18, // 49: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	20, // 50: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	23, // 51: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	25, // 52: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	27, // 53: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	29, // 54: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	31, // 55: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	33, // 56: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	37, // 57: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	39, // 58: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	41, // 59: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	44, // 60: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	46, // 61: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	50, // 62: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	52, // 63: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	54, // 64: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	56, // 65: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	58, // 66: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
-	2,  // 67: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 68: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 69: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	11, // 70: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	13, // 71: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	15, // 72: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	17, // 73: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	19, // 74: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	21, // 75: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	24, // 76: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	26, // 77: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	28, // 78: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	30, // 79: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	32, // 80: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	34, // 81: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	38, // 82: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	40, // 83: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	42, // 84: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	45, // 85: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	47, // 86: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	51, // 87: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	53, // 88: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	55, // 89: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	57, // 90: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	59, // 91: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
-	67, // [67:92] is the sub-list for method output_type
-	42, // [42:67] is the sub-list for method input_type
+	18, // 48: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	16, // 49: hexr.v1.Cluster.Open:input_type -> hexr.v1.OpenRequest
+	20, // 50: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	22, // 51: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	25, // 52: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	27, // 53: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	29, // 54: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	31, // 55: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	33, // 56: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	35, // 57: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	39, // 58: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	41, // 59: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	43, // 60: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	46, // 61: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	48, // 62: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	52, // 63: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	54, // 64: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	56, // 65: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	58, // 66: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	60, // 67: hexr.v1.Cluster.ReportBackups:input_type -> hexr.v1.ReportBackupsRequest
+	2,  // 68: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 69: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 70: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	11, // 71: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	13, // 72: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	15, // 73: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	19, // 74: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	17, // 75: hexr.v1.Cluster.Open:output_type -> hexr.v1.OpenResponse
+	21, // 76: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	23, // 77: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	26, // 78: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	28, // 79: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	30, // 80: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	32, // 81: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	34, // 82: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	36, // 83: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	40, // 84: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	42, // 85: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	44, // 86: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	47, // 87: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	49, // 88: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	53, // 89: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	55, // 90: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	57, // 91: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	59, // 92: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	61, // 93: hexr.v1.Cluster.ReportBackups:output_type -> hexr.v1.ReportBackupsResponse
+	68, // [68:94] is the sub-list for method output_type
+	42, // [42:68] is the sub-list for method input_type
 	42, // [42:42] is the sub-list for extension type_name
 	42, // [42:42] is the sub-list for extension extendee
 	0,  // [0:42] is the sub-list for field type_name
@@ -4037,7 +4144,7 @@ func file_api_hexr_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_cluster_proto_rawDesc), len(file_api_hexr_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

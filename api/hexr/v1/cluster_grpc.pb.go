@@ -26,6 +26,7 @@ const (
 	Cluster_TransferLeadership_FullMethodName = "/hexr.v1.Cluster/TransferLeadership"
 	Cluster_FinishUpgrade_FullMethodName      = "/hexr.v1.Cluster/FinishUpgrade"
 	Cluster_RequireLevel_FullMethodName       = "/hexr.v1.Cluster/RequireLevel"
+	Cluster_Open_FullMethodName               = "/hexr.v1.Cluster/Open"
 	Cluster_CreateToken_FullMethodName        = "/hexr.v1.Cluster/CreateToken"
 	Cluster_ListTokens_FullMethodName         = "/hexr.v1.Cluster/ListTokens"
 	Cluster_RevokeToken_FullMethodName        = "/hexr.v1.Cluster/RevokeToken"
@@ -65,6 +66,8 @@ type ClusterClient interface {
 	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
 	// calls it before work that a later refusal would waste, such as generating a key.
 	RequireLevel(ctx context.Context, in *RequireLevelRequest, opts ...grpc.CallOption) (*RequireLevelResponse, error)
+	// Open lets agents into a cluster that was recovered or restored. Until then, their calls fail with the reason CLOSED.
+	Open(ctx context.Context, in *OpenRequest, opts ...grpc.CallOption) (*OpenResponse, error)
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	ListTokens(ctx context.Context, in *ListTokensRequest, opts ...grpc.CallOption) (*ListTokensResponse, error)
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
@@ -166,6 +169,16 @@ func (c *clusterClient) RequireLevel(ctx context.Context, in *RequireLevelReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RequireLevelResponse)
 	err := c.cc.Invoke(ctx, Cluster_RequireLevel_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) Open(ctx context.Context, in *OpenRequest, opts ...grpc.CallOption) (*OpenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OpenResponse)
+	err := c.cc.Invoke(ctx, Cluster_Open_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -380,6 +393,8 @@ type ClusterServer interface {
 	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
 	// calls it before work that a later refusal would waste, such as generating a key.
 	RequireLevel(context.Context, *RequireLevelRequest) (*RequireLevelResponse, error)
+	// Open lets agents into a cluster that was recovered or restored. Until then, their calls fail with the reason CLOSED.
+	Open(context.Context, *OpenRequest) (*OpenResponse, error)
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	ListTokens(context.Context, *ListTokensRequest) (*ListTokensResponse, error)
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)
@@ -437,6 +452,9 @@ func (UnimplementedClusterServer) FinishUpgrade(context.Context, *FinishUpgradeR
 }
 func (UnimplementedClusterServer) RequireLevel(context.Context, *RequireLevelRequest) (*RequireLevelResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RequireLevel not implemented")
+}
+func (UnimplementedClusterServer) Open(context.Context, *OpenRequest) (*OpenResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Open not implemented")
 }
 func (UnimplementedClusterServer) CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateToken not implemented")
@@ -635,6 +653,24 @@ func _Cluster_RequireLevel_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).RequireLevel(ctx, req.(*RequireLevelRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_Open_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OpenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Open(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Open_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Open(ctx, req.(*OpenRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -990,6 +1026,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RequireLevel",
 			Handler:    _Cluster_RequireLevel_Handler,
+		},
+		{
+			MethodName: "Open",
+			Handler:    _Cluster_Open_Handler,
 		},
 		{
 			MethodName: "CreateToken",

@@ -11,6 +11,14 @@ groups:
           summary: No reachable node reports a leader, so secrets cannot be read.
           description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` shows a healthy cluster, check the scraper's certificate.
 
+      - alert: HexrdClosed
+        expr: max by (job) (hexrd_closed) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: The cluster was restored or recovered, and refuses agents until an operator opens it.
+          description: Redo the lost removals and blocks as docs/disaster-recovery.md shows, then run `hexrd open`.
+
       - alert: HexrdNodeDown
         expr: up{job="hexrd"} == 0
         for: 5m

@@ -54,7 +54,7 @@ class VerifyError(HexrError):
 
 class UnavailableError(HexrError):
     """No node answered in time. A put may have been applied or may be yet, unless ``reason`` says
-    that it was not: ``NOT_REACHED``, ``NO_LEADER``, ``OVERLOADED``, ``STOPPING``, ``STALE``."""
+    that it was not: ``NOT_REACHED``, ``NO_LEADER``, ``OVERLOADED``, ``STOPPING``, ``STALE``, ``CLOSED``."""
 
 
 class ThrottledError(UnavailableError):

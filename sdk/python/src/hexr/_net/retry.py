@@ -17,7 +17,7 @@ _BUDGET_BURST = 100.0
 _ELECTION_WAIT = 12.0  # seconds without a leader that a call outlasts, unless most nodes are down
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
 
-_NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
+_NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "CLOSED")  # reasons of an UnavailableError
 _SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS", "UNKNOWN_METHOD")
 
 
@@ -120,6 +120,8 @@ class Tries:
         """Whether calls stay with the node that gave this error."""
         if not transient(err):
             return type(err) is not HexrError  # such as INTERNAL; after a refusal such as NotFoundError the node works
+        if err.reason == "CLOSED":  # every node says so
+            return True
         if err.reason == "SHEDDING":
             return not self._nodes.may_leave_shedding(self.epoch)
         if isinstance(err, ThrottledError):
