@@ -753,6 +753,12 @@ paths:
       operationId: transfer
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {node_id: {type: string}}}}}}
       responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
+  /v1/cluster/open:
+    post:
+      operationId: openCluster
+      description: Lets agents into a cluster that was recovered or restored. The answer has already_open if there was nothing to do.
+      parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
+      responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
   /v1/cluster/upgrade:finish:
     post:
       operationId: finishUpgrade

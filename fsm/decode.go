@@ -50,6 +50,9 @@ func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 		if b := a.GetBootstrap(); b != nil && trustDomain == "" {
 			trustDomain, level = b.GetTrustDomain(), b.GetLevel()
 		}
+		if a.GetRecover().GetClosed() { // it enters the log below the level that it sets, since its node is the only member
+			level = max(level, ClosedLevel)
+		}
 		if next := max(level, a.GetRaiseLevel().GetLevel()); next > maxLevel {
 			return nil, fmt.Errorf("%w: the cluster is at feature level %d, and this hexrd supports up to %d; upgrade it", ErrUnknownFormat, next, maxLevel)
 		}

@@ -260,7 +260,7 @@ var levels = map[protoreflect.FullName]uint32{
 	// Copies
 
 	// Closed epochs
-	"hexr.fsm.v1.Recover.closed": 0, // it enters the log below the level that it sets: its node is the only member
+	"hexr.fsm.v1.Recover.closed": 4,
 	"hexr.fsm.v1.Meta.closed":    4,
 	"hexr.fsm.v1.Access.open":    4,
 	"hexr.fsm.v1.REASON_CLOSED":  4,

@@ -107,7 +107,9 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	if err := <-opened; err != nil {
 		t.Fatal(err)
 	}
-	s, err := u.Dial("/agent/acme/bot/main", client.Config{Addrs: []string{cfg.Bind}, OnlyAddrs: true}).Get(ctx, "k")
+	only := client.Config{Addrs: []string{cfg.Bind}, OnlyAddrs: true}
+	testcluster.Open(t, u.Dial("/hexr/operator/ann", only))
+	s, err := u.Dial("/agent/acme/bot/main", only).Get(ctx, "k")
 	if err != nil || s.Text() != "v" {
 		t.Fatal(err)
 	}

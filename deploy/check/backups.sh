@@ -23,6 +23,7 @@ test_restore() {
 	await_service_names
 	guide 'hexrd restore' | follow
 	[ "$mode" = spire ] || guide 'in hexrd-1 hexrd-2' | follow
+	guide 'hexrd open' | follow
 	await_agent
 	expect_writes <<<"$writes"
 }

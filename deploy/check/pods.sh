@@ -261,6 +261,7 @@ test_two_lost_volumes() {
 	kubectl exec "$survivor" -- hexrd recover --yes
 	eventually prints "leader +$survivor" operator status
 	for pod in "${lost[@]}"; do readmit "$pod"; done
+	operator open
 	await_agent
 	stored | expect_writes
 	printf recovered | agent hexrd put last

@@ -4,6 +4,20 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - {series: 'hexrd_closed{job="hexrd", instance="a"}', values: "1x10 0x10"}
+      - {series: 'hexrd_closed{job="hexrd", instance="b"}', values: "_x3 1x7 0x10"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HexrdClosed}
+      - eval_time: 6m
+        alertname: HexrdClosed
+        exp_alerts:
+          - exp_labels: {severity: page, job: hexrd}
+            exp_annotations:
+              summary: The cluster was restored or recovered, and refuses agents until an operator opens it.
+              description: Redo the lost removals and blocks as docs/disaster-recovery.md shows, then run `hexrd open`.
+      - {eval_time: 12m, alertname: HexrdClosed}
+  - interval: 1m
+    input_series:
       - {series: 'hexrd_raft_has_leader{job="hexrd", instance="a"}', values: "1x5 0x10"}
       - {series: 'hexrd_raft_has_leader{job="hexrd", instance="b"}', values: "1x5 0x10"}
       - {series: 'hexrd_fsm_applied_index{job="hexrd", instance="a"}', values: "0+60000x30"}

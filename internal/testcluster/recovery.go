@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -27,7 +29,7 @@ func (c *Cluster) Recover(id string) {
 }
 
 // RecoverWithout calls lost, and then recovers the only node of a cluster with the disk that it had before: what lost
-// wrote is gone, as if it had been on other nodes.
+// wrote is gone, as if it had been on other nodes. It opens the recovered cluster.
 func (c *Cluster) RecoverWithout(id string, lost func()) {
 	c.t.Helper()
 	data := c.Config(id).DataDir
@@ -44,6 +46,15 @@ func (c *Cluster) RecoverWithout(id string, lost func()) {
 	}
 	c.Recover(id)
 	c.StartNode(id)
+	Open(c.t, c.Client("/hexr/operator/ann", id))
+}
+
+// Open lets agents into a cluster that was recovered or restored.
+func Open(t testing.TB, operator *client.Client) {
+	t.Helper()
+	if r, err := operator.Open(t.Context()); err != nil || r.GetAlreadyOpen() {
+		t.Fatalf("open the cluster: %v, %v", r, err)
+	}
 }
 
 // Shares returns the recovery shares in the output of `hexrd recovery create`.

@@ -27,8 +27,5 @@ func (c *Cluster) recoverAlone(ctx context.Context, n *Node) error {
 	if _, err := c.run(ctx, "/hexr/node/"+n.ID, append([]string{"recover", "--yes"}, n.flags()...)...); err != nil {
 		return err
 	}
-	if err := n.Start(); err != nil {
-		return err
-	}
-	return n.awaitStart(ctx)
+	return c.startAndOpen(ctx, n)
 }

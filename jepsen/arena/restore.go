@@ -80,10 +80,19 @@ func (c *Cluster) restore(ctx context.Context) error {
 		lost.Abandon()
 		lost.forget() // the restored cluster has removed them
 	}
+	return c.startAndOpen(ctx, n)
+}
+
+// startAndOpen starts the only node of a new epoch, and lets agents in.
+func (c *Cluster) startAndOpen(ctx context.Context, n *Node) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	return n.awaitStart(ctx)
+	if err := n.awaitStart(ctx); err != nil {
+		return err
+	}
+	_, err := c.run(ctx, "/hexr/operator/jepsen", "open")
+	return err
 }
 
 // run runs a command of the binary under test with an identity.

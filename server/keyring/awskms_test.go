@@ -111,6 +111,7 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 	c.StartNode("r1")
 	only := client.Config{Addrs: []string{cfg.Bind}, OnlyAddrs: true}
 	op, bot := c.Dial("/hexr/operator/ann", only), c.Dial("/agent/acme/bot/main", only)
+	testcluster.Open(t, op)
 	testcluster.Until(t, "the restored cluster", func() bool {
 		_, err := bot.Put(t.Context(), "before", []byte("v"), client.PutOptions{})
 		return err == nil

@@ -127,6 +127,7 @@ func TestLostQuorum(t *testing.T) {
 		m, err := c.Operator.Members(t.Context())
 		return err == nil && m.GetVoters() == 3 && m.GetFailuresBorne() == 1
 	})
+	testcluster.Open(t, c.Operator)
 	c.Stop("n1") // the new disks have all of it
 	if s, err := agent.Get(t.Context(), "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -82,14 +84,59 @@ func TestStoredBackup(t *testing.T) {
 
 	sameReport(t, released(t), "backup", "verify", backup, "--shares", shares)
 	restored := newNode(t, nodes[0].ca, "r1")
-	run(t, restored.env, current(t), append([]string{"restore", backup, "--shares", shares}, restored.flags()...)...)
-	restored.start(current(t))
-	c = clusterOf(restored)
-	c.wantUpgraded("acme", before)
+	c = restored.beginEpoch("restore", backup, "--shares", shares)
+	c.wantOpened("acme", before)
+}
 
-	// Until an operator finishes the upgrade, the last release can read the restored cluster's backups.
-	c.run(current(t), operator, "backup", "create", "--to", backup+"-2")
-	sameReport(t, lastRelease(t), "backup", "verify", backup+"-2", "--shares", shares)
+func TestStoredSurvivor(t *testing.T) {
+	t.Parallel()
+	c, nodes := startCluster(t, released(t), 1)
+	c.fill("acme")
+	before := c.read("acme")
+	nodes[0].kill()
+
+	nodes[0].beginEpoch("recover", "--yes").wantOpened("acme", before)
+}
+
+// TestStoredRecovery starts a node that the released hexrd has recovered. Its epoch stays open.
+func TestStoredRecovery(t *testing.T) {
+	t.Parallel()
+	c, nodes := startCluster(t, released(t), 1)
+	c.fill("acme")
+	before := c.read("acme")
+	nodes[0].Stop()
+	run(t, nodes[0].env, released(t), append([]string{"recover", "--yes"}, nodes[0].flags()...)...)
+
+	nodes[0].start(current(t))
+	c.wantUpgraded("acme", before)
+	if out := c.run(current(t), operator, "open"); !strings.Contains(out, "already open") {
+		t.Error(out)
+	}
+}
+
+// beginEpoch runs today's `restore` or `recover` on released data, and starts the node.
+func (n *node) beginEpoch(command ...string) cluster {
+	n.t.Helper()
+	out := run(n.t, n.env, "sh", slices.Concat([]string{"-c", `"$0" "$@" 2>&1`, current(n.t)}, command, n.flags())...)
+	if want := fmt.Sprintf("raises the feature level from %d to %d", releasedLevel(n.t), fsm.ClosedLevel); !strings.Contains(out, want) {
+		n.t.Errorf("%s does not say that it %s: %s", command[0], want, out)
+	}
+	n.start(current(n.t))
+	return clusterOf(n)
+}
+
+// wantOpened is wantUpgraded for a cluster that is closed, and opens it.
+func (c cluster) wantOpened(tenant string, before contents) {
+	c.t.Helper()
+	c.awaitLevel(fsm.ClosedLevel)
+	testcluster.Open(c.t, c.client(operator))
+	testcluster.Until(c.t, "the scopes to be indexed", func() bool {
+		listed, _ := c.try(current(c.t), provisioner(tenant), "list", "--all-scopes")
+		return strings.Contains(listed, "spiffe://")
+	})
+	c.compare(tenant, before)
+	c.resume(tenant)
+	c.rollBackReleasedVersions(tenant)
 }
 
 // TestStoredAuditArchive verifies, queries and continues an archive with rows in clear, and one with rows sealed for a reader.

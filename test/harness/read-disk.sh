@@ -19,5 +19,6 @@ for file in /etc/hosts /etc/resolv.conf; do mount --bind /dev/null $file; done
 	sed '/cannot unseal/q1' log # it would wait for the KMS forever
 	wait $!
 	hexrd start --config "$node/hexrd.yaml" &
+	hexrd open --timeout 2m --addr 127.0.0.1:17443 --bundle ca.pem --cert reader/cert.pem --key reader/key.pem
 } >&2
 hexrd get "$5" --timeout 2m --addr 127.0.0.1:17443 --bundle ca.pem --cert agent/cert.pem --key agent/key.pem

@@ -211,6 +211,12 @@ def test_an_erased_node_rejoins(admin: Reader) -> None:
     assert admin("sha256sum ~/machines/node1/var/lib/hexrd/node-key") != old_key
 
 
+def open_the_cluster(admin: Reader) -> None:
+    assert "`hexrd open`" in admin("hexrd status")
+    shown = dict(steps("disaster-recovery.md", "After a recovery or restore"))["hexrd open"]
+    assert admin("hexrd open").splitlines() == shown
+
+
 def test_a_lost_quorum(sh: Shell, admin: Reader) -> None:
     admin("for n in node2 node3; do ssh root@$n 'systemctl stop hexrd && rm -r /var/lib/hexrd'; done")
     sh.wait_for("hexrd status 2>&1 | grep 'hexrd recover'")
@@ -220,6 +226,7 @@ def test_a_lost_quorum(sh: Shell, admin: Reader) -> None:
     sh.wait_for("hexrd status")
     for node in ("node2", "node3"):
         admin(f"hexrd token create {node} --replace | ssh root@{node} 'cat > /etc/hexrd/join-token; systemctl start hexrd'")
+    open_the_cluster(admin)
 
 
 def test_a_restore_onto_new_machines(sh: Shell, admin: Reader) -> None:
@@ -241,6 +248,7 @@ def test_a_restore_onto_new_machines(sh: Shell, admin: Reader) -> None:
 
     prose = {"install node1": open_the_bucket, "hexrd restore": lambda: grant(sh, "node", set())}
     assert audit_key in admin.follow(*runbook, after=prose)
+    open_the_cluster(admin)
     admin("hexrd install --ssh root@node1 --ca-key ~/offline/ca.key")
     sh.wait_for("ssh root@node1 journalctl -u hexrd@backup | grep 'a backup is stored'")
 

@@ -96,6 +96,7 @@ func TestDrill(t *testing.T) {
 	}
 	defer stopNode(t, cmd, log)
 
+	testcluster.Open(t, d.Client(oper, addr))
 	reader := d.Client("acme/bot", addr)
 	for path, least := range before {
 		s, err := reader.Get(t.Context(), path)

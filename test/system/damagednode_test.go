@@ -33,8 +33,16 @@ func (r rotting) backUp(id string) (file, verified string) {
 	return file, r.cli.run(onCall, 0, "backup", "verify", file, "--shares", r.shares).stdout
 }
 
-// restore makes a stopped node the only one, with an empty disk and a backup.
+// restore is restoreClosed, and then opens the cluster.
 func (r rotting) restore(id, file string) string {
+	r.t.Helper()
+	out := r.restoreClosed(id, file)
+	testcluster.Open(r.t, r.op)
+	return out
+}
+
+// restoreClosed makes a stopped node the only one, with an empty disk and a backup.
+func (r rotting) restoreClosed(id, file string) string {
 	r.t.Helper()
 	loseDisk(r.t, r.c, id)
 	out := r.cli.run("/hexr/node/"+id, 0, append([]string{"restore", file, "--shares", r.shares}, r.nodeFlags(id)...)...).stdout

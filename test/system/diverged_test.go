@@ -64,6 +64,7 @@ func TestDivergedLeader(t *testing.T) {
 	r.cli.run("/hexr/node/n1", 0, append([]string{"recover", "--yes"}, r.nodeFlags("n1")...)...)
 	startNodes(t, r.c, "n1")
 	r.shows("leader +n1")
+	testcluster.Open(t, r.op)
 	r.reads("after the backup")
 	r.stop("n1")
 

@@ -137,7 +137,11 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if err != nil || !strings.Contains(text, " 1 secrets") || !strings.Contains(text, "member    n3 at ") || strings.Contains(text, "unknown") {
 		t.Fatalf("recover: %v: %s", err, text)
 	}
+	if !strings.Contains(text, "`hexrd open`") || strings.Contains(text, "raises the feature level") {
+		t.Errorf("recover says: %s", text)
+	}
 	startNodes(t, c, "n1")
+	testcluster.Open(t, op)
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatalf("after the recovery: %v", err)
 	}
@@ -179,7 +183,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 		}
 		found += r.GetDetail() + "|"
 	}
-	if found != "a fire; lost: n2, n3|" {
+	if found != "a fire; lost: n2, n3; closed, feature_level=4|" {
 		t.Errorf("the audit has %q", found)
 	}
 	newScript(t, c.Dir).says("/hexr/auditor/ben", 0, "only in an earlier archive", "audit", "query", "--caller", "agent/acme/bot")
@@ -214,6 +218,7 @@ func TestRecoverWhileItRuns(t *testing.T) {
 		}
 		return err == nil
 	})
+	testcluster.Open(t, c.Client("/hexr/operator/ann"))
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
 	}
