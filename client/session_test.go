@@ -248,3 +248,26 @@ func TestUnknownOutcomeStays(t *testing.T) {
 		}
 	}
 }
+
+// TestClosedClusterKeepsItsNode: the other node would fail the call.
+func TestClosedClusterKeepsItsNode(t *testing.T) {
+	var tries atomic.Int32
+	c := (&scripted{session: func(calls *frames.Conn) {
+		for call := readCall(calls); call != nil; call = readCall(calls) {
+			if tries.Add(1) <= 3 {
+				answer(t, calls, failure(call.GetId(), "UNAVAILABLE", "CLOSED"))
+			} else {
+				answer(t, calls, answerTo(t, call))
+			}
+		}
+	}}).client(t)
+	other := serveNode(t, &scripted{}, func(calls *frames.Conn) {
+		for call := readCall(calls); call != nil; call = readCall(calls) {
+			answer(t, calls, failure(call.GetId(), "INTERNAL", "OTHER_NODE"))
+		}
+	})
+	c.members = newMembers([]*node{c.members.node(), other})
+	if _, err := c.Get(t.Context(), "k"); err != nil {
+		t.Error(err)
+	}
+}

@@ -41,7 +41,7 @@ func TestClosedClusterRefusesAgentsOnEveryPath(t *testing.T) {
 	const brokerPath = "/hexr/broker/acme/b"
 	brokerID := testcluster.Domain.IDString() + brokerPath
 	hide := client.PutOptions{Scope: "spiffe://" + testcluster.Domain.Name() + "/agent/acme/bot/*", Binding: &hexrv1.Binding{Targets: []*hexrv1.Target{
-		{Host: "api.own.io", Place: hexrv1.Target_HEADER, Name: "X-Key"},
+		{Host: "api.own.io", Place: hexrv1.Place_BEARER},
 	}}}
 	must(second(c.Client("/hexr/provisioner/acme/ci").Put(ctx, "hidden", []byte("a hidden key"), hide)))
 	must(second(c.Client(bot).Put(ctx, "k", []byte("v"), client.PutOptions{})))

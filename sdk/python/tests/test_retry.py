@@ -182,6 +182,14 @@ def test_calls_that_fail_together_move_once() -> None:
     assert nodes.addresses[0] == second
 
 
+def test_a_closed_cluster_keeps_its_node() -> None:
+    tries = Tries(Nodes(NODES), Budget(), 30.0)
+    first = current(tries)
+    pauses = [fail(tries, UnavailableError("no", reason="CLOSED")) for _ in range(10)]
+    assert current(tries) == first
+    assert pauses[-1] >= 0.25
+
+
 def test_one_bad_certificate_ends_no_call() -> None:
     tries = Tries(Nodes(NODES), Budget(), 30.0)
     for _ in range(3):
