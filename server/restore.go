@@ -24,8 +24,8 @@ import (
 )
 
 // Restore fills this node's data directory from a backup. The node is then the only voter of a new, closed epoch, as after
-// `hexrd recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
-// Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
+// `hexrd recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the
+// backup. If Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func (from BackupSource) Restore(ctx context.Context, c Config) (b Backup, err error) {
 	err = fillDataDir(ctx, c, func(identity *nodeIdentity) (err error) {
 		b, err = restore(ctx, c, identity, from)
