@@ -278,6 +278,10 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.REASON_CHANGED_MEANWHILE":   4,
 
 	// Closed epochs
+	"hexr.fsm.v1.Recover.closed": 4,
+	"hexr.fsm.v1.Meta.closed":    4,
+	"hexr.fsm.v1.Access.open":    4,
+	"hexr.fsm.v1.REASON_CLOSED":  4,
 
 	// Deleted versions
 }

@@ -2081,6 +2081,7 @@ type Recover struct {
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`                            // the calling node, restored from a backup; unset: it has its own disk
 	BackupTime    int64                  `protobuf:"varint,4,opt,name=backup_time,json=backupTime,proto3" json:"backup_time,omitempty"` // with member: how new that backup is
+	Closed        bool                   `protobuf:"varint,55,opt,name=closed,proto3" json:"closed,omitempty"`                          // the epoch begins closed to agents, and at feature level 4 or above
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2143,6 +2144,50 @@ func (x *Recover) GetBackupTime() int64 {
 	return 0
 }
 
+func (x *Recover) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+// Open lets agents into a closed cluster.
+type Open struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Open) Reset() {
+	*x = Open{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Open) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Open) ProtoMessage() {}
+
+func (x *Open) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Open.ProtoReflect.Descriptor instead.
+func (*Open) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+}
+
 // BackupCreate is recorded before a node sends a backup.
 type BackupCreate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2152,7 +2197,7 @@ type BackupCreate struct {
 
 func (x *BackupCreate) Reset() {
 	*x = BackupCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2209,7 @@ func (x *BackupCreate) String() string {
 func (*BackupCreate) ProtoMessage() {}
 
 func (x *BackupCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2222,7 @@ func (x *BackupCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupCreate.ProtoReflect.Descriptor instead.
 func (*BackupCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
 }
 
 // BackupStored says that a backup is complete where it was put.
@@ -2190,7 +2235,7 @@ type BackupStored struct {
 
 func (x *BackupStored) Reset() {
 	*x = BackupStored{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2247,7 @@ func (x *BackupStored) String() string {
 func (*BackupStored) ProtoMessage() {}
 
 func (x *BackupStored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2260,7 @@ func (x *BackupStored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStored.ProtoReflect.Descriptor instead.
 func (*BackupStored) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *BackupStored) GetTime() int64 {
@@ -2238,7 +2283,7 @@ type KeyRelease struct {
 
 func (x *KeyRelease) Reset() {
 	*x = KeyRelease{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2295,7 @@ func (x *KeyRelease) String() string {
 func (*KeyRelease) ProtoMessage() {}
 
 func (x *KeyRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2308,7 @@ func (x *KeyRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRelease.ProtoReflect.Descriptor instead.
 func (*KeyRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeyRelease) GetKind() Key_Kind {
@@ -2298,7 +2343,7 @@ type KeyAdd struct {
 
 func (x *KeyAdd) Reset() {
 	*x = KeyAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2355,7 @@ func (x *KeyAdd) String() string {
 func (*KeyAdd) ProtoMessage() {}
 
 func (x *KeyAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2368,7 @@ func (x *KeyAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyAdd.ProtoReflect.Descriptor instead.
 func (*KeyAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeyAdd) GetKeys() []*NewKey {
@@ -2343,7 +2388,7 @@ type NewKey struct {
 
 func (x *NewKey) Reset() {
 	*x = NewKey{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2355,7 +2400,7 @@ func (x *NewKey) String() string {
 func (*NewKey) ProtoMessage() {}
 
 func (x *NewKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2368,7 +2413,7 @@ func (x *NewKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewKey.ProtoReflect.Descriptor instead.
 func (*NewKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NewKey) GetKind() Key_Kind {
@@ -2396,7 +2441,7 @@ type KeyDurable struct {
 
 func (x *KeyDurable) Reset() {
 	*x = KeyDurable{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2408,7 +2453,7 @@ func (x *KeyDurable) String() string {
 func (*KeyDurable) ProtoMessage() {}
 
 func (x *KeyDurable) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2466,7 @@ func (x *KeyDurable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyDurable.ProtoReflect.Descriptor instead.
 func (*KeyDurable) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyDurable) GetKeys() []*KeyReport {
@@ -2442,7 +2487,7 @@ type KeyReport struct {
 
 func (x *KeyReport) Reset() {
 	*x = KeyReport{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2499,7 @@ func (x *KeyReport) String() string {
 func (*KeyReport) ProtoMessage() {}
 
 func (x *KeyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2512,7 @@ func (x *KeyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyReport.ProtoReflect.Descriptor instead.
 func (*KeyReport) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KeyReport) GetKind() Key_Kind {
@@ -2503,7 +2548,7 @@ type KeyActivate struct {
 
 func (x *KeyActivate) Reset() {
 	*x = KeyActivate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2515,7 +2560,7 @@ func (x *KeyActivate) String() string {
 func (*KeyActivate) ProtoMessage() {}
 
 func (x *KeyActivate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2528,7 +2573,7 @@ func (x *KeyActivate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyActivate.ProtoReflect.Descriptor instead.
 func (*KeyActivate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KeyActivate) GetKind() Key_Kind {
@@ -2563,7 +2608,7 @@ type KeyRewrap struct {
 
 func (x *KeyRewrap) Reset() {
 	*x = KeyRewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2575,7 +2620,7 @@ func (x *KeyRewrap) String() string {
 func (*KeyRewrap) ProtoMessage() {}
 
 func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2588,7 +2633,7 @@ func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRewrap.ProtoReflect.Descriptor instead.
 func (*KeyRewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeyRewrap) GetKeyId() uint32 {
@@ -2617,7 +2662,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2674,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2687,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Rewrap) GetRecord() []byte {
@@ -2684,7 +2729,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +2741,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +2754,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeyUse) GetKeyId() uint32 {
@@ -2734,7 +2779,7 @@ type KeysGet struct {
 
 func (x *KeysGet) Reset() {
 	*x = KeysGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2791,7 @@ func (x *KeysGet) String() string {
 func (*KeysGet) ProtoMessage() {}
 
 func (x *KeysGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2804,7 @@ func (x *KeysGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysGet.ProtoReflect.Descriptor instead.
 func (*KeysGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
 }
 
 // RecoveryCreate gives the cluster a recovery key.
@@ -2775,7 +2820,7 @@ type RecoveryCreate struct {
 
 func (x *RecoveryCreate) Reset() {
 	*x = RecoveryCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +2832,7 @@ func (x *RecoveryCreate) String() string {
 func (*RecoveryCreate) ProtoMessage() {}
 
 func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +2845,7 @@ func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryCreate.ProtoReflect.Descriptor instead.
 func (*RecoveryCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RecoveryCreate) GetPublicKey() []byte {
@@ -2841,7 +2886,7 @@ type AuditCheckpoint struct {
 
 func (x *AuditCheckpoint) Reset() {
 	*x = AuditCheckpoint{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +2898,7 @@ func (x *AuditCheckpoint) String() string {
 func (*AuditCheckpoint) ProtoMessage() {}
 
 func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +2911,7 @@ func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditCheckpoint.ProtoReflect.Descriptor instead.
 func (*AuditCheckpoint) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AuditCheckpoint) GetProve() uint64 {
@@ -2885,7 +2930,7 @@ type MemberPromote struct {
 
 func (x *MemberPromote) Reset() {
 	*x = MemberPromote{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2897,7 +2942,7 @@ func (x *MemberPromote) String() string {
 func (*MemberPromote) ProtoMessage() {}
 
 func (x *MemberPromote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +2955,7 @@ func (x *MemberPromote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberPromote.ProtoReflect.Descriptor instead.
 func (*MemberPromote) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MemberPromote) GetNodeId() string {
@@ -2933,7 +2978,7 @@ type MemberRemove struct {
 
 func (x *MemberRemove) Reset() {
 	*x = MemberRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2945,7 +2990,7 @@ func (x *MemberRemove) String() string {
 func (*MemberRemove) ProtoMessage() {}
 
 func (x *MemberRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2958,7 +3003,7 @@ func (x *MemberRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRemove.ProtoReflect.Descriptor instead.
 func (*MemberRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MemberRemove) GetNodeId() string {
@@ -2984,7 +3029,7 @@ type MemberTransfer struct {
 
 func (x *MemberTransfer) Reset() {
 	*x = MemberTransfer{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3041,7 @@ func (x *MemberTransfer) String() string {
 func (*MemberTransfer) ProtoMessage() {}
 
 func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3054,7 @@ func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberTransfer.ProtoReflect.Descriptor instead.
 func (*MemberTransfer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *MemberTransfer) GetNodeId() string {
@@ -3029,7 +3074,7 @@ type MemberLeave struct {
 
 func (x *MemberLeave) Reset() {
 	*x = MemberLeave{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3041,7 +3086,7 @@ func (x *MemberLeave) String() string {
 func (*MemberLeave) ProtoMessage() {}
 
 func (x *MemberLeave) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3054,7 +3099,7 @@ func (x *MemberLeave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberLeave.ProtoReflect.Descriptor instead.
 func (*MemberLeave) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MemberLeave) GetRemoved() uint64 {
@@ -3077,7 +3122,7 @@ type MemberAnnounce struct {
 
 func (x *MemberAnnounce) Reset() {
 	*x = MemberAnnounce{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3134,7 @@ func (x *MemberAnnounce) String() string {
 func (*MemberAnnounce) ProtoMessage() {}
 
 func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3147,7 @@ func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberAnnounce.ProtoReflect.Descriptor instead.
 func (*MemberAnnounce) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MemberAnnounce) GetAddress() string {
@@ -3141,7 +3186,7 @@ type SettingsGet struct {
 
 func (x *SettingsGet) Reset() {
 	*x = SettingsGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3153,7 +3198,7 @@ func (x *SettingsGet) String() string {
 func (*SettingsGet) ProtoMessage() {}
 
 func (x *SettingsGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3166,7 +3211,7 @@ func (x *SettingsGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsGet.ProtoReflect.Descriptor instead.
 func (*SettingsGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
 }
 
 type SettingsSet struct {
@@ -3179,7 +3224,7 @@ type SettingsSet struct {
 
 func (x *SettingsSet) Reset() {
 	*x = SettingsSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3191,7 +3236,7 @@ func (x *SettingsSet) String() string {
 func (*SettingsSet) ProtoMessage() {}
 
 func (x *SettingsSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3204,7 +3249,7 @@ func (x *SettingsSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsSet.ProtoReflect.Descriptor instead.
 func (*SettingsSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SettingsSet) GetName() string {
@@ -3233,7 +3278,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3245,7 +3290,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3258,7 +3303,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Block) GetSubject() string {
@@ -3284,7 +3329,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3296,7 +3341,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3309,7 +3354,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Unblock) GetSubject() string {
@@ -3327,7 +3372,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3339,7 +3384,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3352,7 +3397,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 // Sweep destroys up to limit things that time has ended.
@@ -3365,7 +3410,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3377,7 +3422,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3390,7 +3435,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Sweep) GetLimit() uint32 {
@@ -3411,7 +3456,7 @@ type IndexScopes struct {
 
 func (x *IndexScopes) Reset() {
 	*x = IndexScopes{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3468,7 @@ func (x *IndexScopes) String() string {
 func (*IndexScopes) ProtoMessage() {}
 
 func (x *IndexScopes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3481,7 @@ func (x *IndexScopes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexScopes.ProtoReflect.Descriptor instead.
 func (*IndexScopes) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *IndexScopes) GetScopes() []string {
@@ -3465,7 +3510,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3477,7 +3522,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3490,7 +3535,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -3525,7 +3570,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3582,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3595,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -3580,7 +3625,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3592,7 +3637,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3605,7 +3650,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -3644,7 +3689,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3656,7 +3701,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3669,7 +3714,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -3724,7 +3769,7 @@ type RotateStage struct {
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3736,7 +3781,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3749,7 +3794,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3822,7 +3867,7 @@ type RotateCommit struct {
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3834,7 +3879,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3847,7 +3892,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3897,7 +3942,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +3954,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +3967,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3957,7 +4002,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4014,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4027,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -4027,7 +4072,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4039,7 +4084,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4052,7 +4097,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RotationState) GetPath() string {
@@ -4170,7 +4215,7 @@ type Secret struct {
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4182,7 +4227,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4195,7 +4240,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Secret) GetPath() string {
@@ -4375,7 +4420,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4432,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4445,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Receipt) GetEpoch() string {
@@ -4468,7 +4513,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4480,7 +4525,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4493,7 +4538,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -4562,7 +4607,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4619,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4632,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Written) GetPath() string {
@@ -4664,7 +4709,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4721,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4734,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *VersionList) GetPath() string {
@@ -4729,7 +4774,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4741,7 +4786,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4754,7 +4799,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -4822,7 +4867,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4834,7 +4879,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4847,7 +4892,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4868,7 +4913,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4880,7 +4925,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4893,7 +4938,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4926,7 +4971,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +4983,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +4996,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4971,7 +5016,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4983,7 +5028,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4996,7 +5041,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -5023,7 +5068,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5080,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5093,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -5074,7 +5119,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5086,7 +5131,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5099,7 +5144,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Swept) GetMore() bool {
@@ -5119,7 +5164,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5176,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5189,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -5163,7 +5208,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5175,7 +5220,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5188,7 +5233,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -5206,7 +5251,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5218,7 +5263,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5231,7 +5276,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{82}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -5245,7 +5290,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5302,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5315,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -5454,13 +5499,15 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\taudit_key\x18\x02 \x01(\fR\bauditKey\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x1a\n" +
-	"\breplaces\x18\x04 \x01(\fR\breplaces\"\x99\x01\n" +
+	"\breplaces\x18\x04 \x01(\fR\breplaces\"\xb1\x01\n" +
 	"\aRecover\x12(\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x12.hexr.fsm.v1.EpochR\x05epoch\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12+\n" +
 	"\x06member\x18\x03 \x01(\v2\x13.hexr.fsm.v1.MemberR\x06member\x12\x1f\n" +
 	"\vbackup_time\x18\x04 \x01(\x03R\n" +
-	"backupTime\"\x0e\n" +
+	"backupTime\x12\x16\n" +
+	"\x06closed\x187 \x01(\bR\x06closed\"\x06\n" +
+	"\x04Open\"\x0e\n" +
 	"\fBackupCreate\"\"\n" +
 	"\fBackupStored\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\"k\n" +
@@ -5735,7 +5782,7 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(Form)(0),               // 0: hexr.fsm.v1.Form
 	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
@@ -5770,116 +5817,117 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*TokenRevoke)(nil),     // 30: hexr.fsm.v1.TokenRevoke
 	(*Join)(nil),            // 31: hexr.fsm.v1.Join
 	(*Recover)(nil),         // 32: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 33: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 34: hexr.fsm.v1.BackupStored
-	(*KeyRelease)(nil),      // 35: hexr.fsm.v1.KeyRelease
-	(*KeyAdd)(nil),          // 36: hexr.fsm.v1.KeyAdd
-	(*NewKey)(nil),          // 37: hexr.fsm.v1.NewKey
-	(*KeyDurable)(nil),      // 38: hexr.fsm.v1.KeyDurable
-	(*KeyReport)(nil),       // 39: hexr.fsm.v1.KeyReport
-	(*KeyActivate)(nil),     // 40: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 41: hexr.fsm.v1.KeyRewrap
-	(*Rewrap)(nil),          // 42: hexr.fsm.v1.Rewrap
-	(*KeyUse)(nil),          // 43: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 44: hexr.fsm.v1.KeysGet
-	(*RecoveryCreate)(nil),  // 45: hexr.fsm.v1.RecoveryCreate
-	(*AuditCheckpoint)(nil), // 46: hexr.fsm.v1.AuditCheckpoint
-	(*MemberPromote)(nil),   // 47: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 48: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 49: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 50: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 51: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 52: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 53: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 54: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 55: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 56: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 57: hexr.fsm.v1.Sweep
-	(*IndexScopes)(nil),     // 58: hexr.fsm.v1.IndexScopes
-	(*WrongClass)(nil),      // 59: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 60: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 61: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 62: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 63: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 64: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 65: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 66: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 67: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 68: hexr.fsm.v1.Secret
-	(*Receipt)(nil),         // 69: hexr.fsm.v1.Receipt
-	(*TokenGrant)(nil),      // 70: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 71: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 72: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 73: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 74: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 75: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 76: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 77: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 78: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 79: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 80: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 81: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 82: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 83: hexr.fsm.v1.IdentityRefused
-	nil,                     // 84: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 85: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 86: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 87: hexr.fsm.v1.Secret.LabelsEntry
-	nil,                     // 88: hexr.fsm.v1.Written.LabelsEntry
-	(*Member)(nil),          // 89: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 90: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 91: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 92: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 93: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 94: hexr.fsm.v1.Key.Kind
-	(*Limit)(nil),           // 95: hexr.fsm.v1.Limit
-	(*Counts)(nil),          // 96: hexr.fsm.v1.Counts
-	(*Target)(nil),          // 97: hexr.fsm.v1.Target
-	(*Token)(nil),           // 98: hexr.fsm.v1.Token
-	(*Key)(nil),             // 99: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 100: hexr.fsm.v1.KeyUses
-	(*Revocation)(nil),      // 101: hexr.fsm.v1.Revocation
-	(*IdentityRule)(nil),    // 102: hexr.fsm.v1.IdentityRule
+	(*Open)(nil),            // 33: hexr.fsm.v1.Open
+	(*BackupCreate)(nil),    // 34: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 35: hexr.fsm.v1.BackupStored
+	(*KeyRelease)(nil),      // 36: hexr.fsm.v1.KeyRelease
+	(*KeyAdd)(nil),          // 37: hexr.fsm.v1.KeyAdd
+	(*NewKey)(nil),          // 38: hexr.fsm.v1.NewKey
+	(*KeyDurable)(nil),      // 39: hexr.fsm.v1.KeyDurable
+	(*KeyReport)(nil),       // 40: hexr.fsm.v1.KeyReport
+	(*KeyActivate)(nil),     // 41: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 42: hexr.fsm.v1.KeyRewrap
+	(*Rewrap)(nil),          // 43: hexr.fsm.v1.Rewrap
+	(*KeyUse)(nil),          // 44: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 45: hexr.fsm.v1.KeysGet
+	(*RecoveryCreate)(nil),  // 46: hexr.fsm.v1.RecoveryCreate
+	(*AuditCheckpoint)(nil), // 47: hexr.fsm.v1.AuditCheckpoint
+	(*MemberPromote)(nil),   // 48: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 49: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 50: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 51: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 52: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 53: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 54: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 55: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 56: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 57: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 58: hexr.fsm.v1.Sweep
+	(*IndexScopes)(nil),     // 59: hexr.fsm.v1.IndexScopes
+	(*WrongClass)(nil),      // 60: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 61: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 62: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 63: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 64: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 65: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 66: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 67: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 68: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 69: hexr.fsm.v1.Secret
+	(*Receipt)(nil),         // 70: hexr.fsm.v1.Receipt
+	(*TokenGrant)(nil),      // 71: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 72: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 73: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 74: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 75: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 76: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 77: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 78: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 79: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 80: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 81: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 82: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 83: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 84: hexr.fsm.v1.IdentityRefused
+	nil,                     // 85: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 86: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 87: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 88: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 89: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 90: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 91: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 92: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 93: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 94: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 95: hexr.fsm.v1.Key.Kind
+	(*Limit)(nil),           // 96: hexr.fsm.v1.Limit
+	(*Counts)(nil),          // 97: hexr.fsm.v1.Counts
+	(*Target)(nil),          // 98: hexr.fsm.v1.Target
+	(*Token)(nil),           // 99: hexr.fsm.v1.Token
+	(*Key)(nil),             // 100: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 101: hexr.fsm.v1.KeyUses
+	(*Revocation)(nil),      // 102: hexr.fsm.v1.Revocation
+	(*IdentityRule)(nil),    // 103: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	89,  // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
-	39,  // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
+	90,  // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	40,  // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
 	28,  // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	84,  // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	90,  // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	91,  // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	92,  // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	85,  // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	91,  // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	92,  // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	93,  // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
 	0,   // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
-	90,  // 8: hexr.fsm.v1.SetLimit.presets:type_name -> hexr.fsm.v1.Binding
-	93,  // 9: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	89,  // 10: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	94,  // 11: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	37,  // 12: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	94,  // 13: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	39,  // 14: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	94,  // 15: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	94,  // 16: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	42,  // 17: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	85,  // 18: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	91,  // 8: hexr.fsm.v1.SetLimit.presets:type_name -> hexr.fsm.v1.Binding
+	94,  // 9: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	90,  // 10: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	95,  // 11: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	38,  // 12: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	95,  // 13: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	40,  // 14: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	95,  // 15: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	95,  // 16: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	43,  // 17: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	86,  // 18: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
 	0,   // 19: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
-	86,  // 20: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	87,  // 21: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	90,  // 22: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	91,  // 23: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	68,  // 24: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
-	95,  // 25: hexr.fsm.v1.Secret.limit:type_name -> hexr.fsm.v1.Limit
-	96,  // 26: hexr.fsm.v1.Secret.counts:type_name -> hexr.fsm.v1.Counts
-	91,  // 27: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	97,  // 28: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	90,  // 29: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	88,  // 30: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
-	95,  // 31: hexr.fsm.v1.Written.limit:type_name -> hexr.fsm.v1.Limit
-	73,  // 32: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	98,  // 33: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	99,  // 34: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	100, // 35: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	101, // 36: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
-	102, // 37: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	87,  // 20: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	88,  // 21: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	91,  // 22: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	92,  // 23: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	69,  // 24: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
+	96,  // 25: hexr.fsm.v1.Secret.limit:type_name -> hexr.fsm.v1.Limit
+	97,  // 26: hexr.fsm.v1.Secret.counts:type_name -> hexr.fsm.v1.Counts
+	92,  // 27: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	98,  // 28: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	91,  // 29: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	89,  // 30: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	96,  // 31: hexr.fsm.v1.Written.limit:type_name -> hexr.fsm.v1.Limit
+	74,  // 32: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	99,  // 33: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	100, // 34: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	101, // 35: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	102, // 36: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
+	103, // 37: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
 	38,  // [38:38] is the sub-list for method output_type
 	38,  // [38:38] is the sub-list for method input_type
 	38,  // [38:38] is the sub-list for extension type_name
@@ -5896,15 +5944,15 @@ func file_fsm_fsmpb_ops_proto_init() {
 	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[13].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[45].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[63].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[46].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[64].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   88,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -20,7 +20,8 @@ OUTCOMES = (
     (errors.VersionConflictError, "conflict"),
 )
 CERTAIN = (
-    "NOT_REACHED", "NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "DISK_LOW"
+    "NOT_REACHED", "NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "CLOSED",
+    "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "SHEDDING", "DISK_LOW",
 )  # fmt: skip
 
 
