@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -57,6 +58,8 @@ type Cluster struct {
 	ports     *dev.Ports
 
 	settling sync.Mutex // serialises Settle, or too many nodes would join
+
+	mayBeRaised atomic.Bool // the feature level, beyond that of the earlier binary
 
 	mu         sync.Mutex
 	nodes      []*Node

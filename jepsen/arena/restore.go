@@ -86,6 +86,7 @@ func (c *Cluster) restore(ctx context.Context) error {
 // startAndOpen starts the only node of a new epoch, and lets agents in.
 func (c *Cluster) startAndOpen(ctx context.Context, n *Node) error {
 	n.Upgrade() // the epoch has a feature level that the earlier binary lacks, so the nodes that join need this one too
+	c.mayBeRaised.Store(true)
 	if err := n.Start(); err != nil {
 		return err
 	}

@@ -1,5 +1,7 @@
 package arena
 
+import "context"
+
 // Outdated reports whether the node still uses the earlier binary.
 func (n *Node) Outdated() bool {
 	n.mu.Lock()
@@ -15,6 +17,23 @@ func (n *Node) Upgrade() {
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
 	n.c.upgrading = true
+}
+
+// RollBack makes the node's next process use the earlier binary. The caller must have checked MayRollBack.
+func (n *Node) RollBack() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.program = n.c.cfg.Old
+}
+
+// MayRollBack reports whether the cluster surely still has the earlier binary's feature level.
+func (c *Cluster) MayRollBack() bool { return !c.mayBeRaised.Load() }
+
+// FinishUpgrade raises the feature level. It fails while a member is outdated or does not answer.
+func (c *Cluster) FinishUpgrade(ctx context.Context) error {
+	c.mayBeRaised.Store(true)
+	_, err := c.run(ctx, "/hexr/operator/jepsen", "upgrade", "finish")
+	return err
 }
 
 // UpgradeAll kills and upgrades the outdated members; Recover starts them again. An outdated node that needs a snapshot

@@ -70,11 +70,11 @@ func Settled(e *Evidence) Result {
 }
 
 // succeedsAtLast checks that the last try of a kind of operation succeeded after the faults had ended. Otherwise a
-// workload whose calls all fail would pass. After an upgrade, the feature level may still be too low for it.
+// workload whose calls all fail would pass.
 func succeedsAtLast(r *Result, e *Evidence, kind string) {
 	for _, o := range slices.Backward(e.Ops) {
 		if o.Kind == kind && o.Worker == history.LastWorker {
-			if o.Outcome != history.OK && o.Reason != "UPGRADE_NEEDED" {
+			if o.Outcome != history.OK {
 				r.problem("%s still fails with %s after the faults have ended", name(&o), o.Reason)
 			}
 			return

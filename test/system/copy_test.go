@@ -66,6 +66,7 @@ func TestCopyOutlivesItsSource(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stopNode(t, cmd, log)
+	testcluster.Open(t, d.Client(operator, addr))
 	for _, reader := range []*client.Client{d.Client("acme/new"), d.Client("acme/new", addr)} {
 		if s, err := reader.Get(ctx, "db"); err != nil || s.Text() != value {
 			t.Errorf("the copy does not open: %v", err)
