@@ -88,11 +88,13 @@ func (x *vaultExchange) serve(w http.ResponseWriter, r *http.Request) (err error
 	if err != nil {
 		return err
 	}
-	switch answer, err := req.Serve(r.Context()); {
+	switch status, answer, err := req.Serve(r.Context()); {
 	case err != nil:
 		return err
 	case answer == nil:
-		w.WriteHeader(http.StatusNoContent)
+		w.WriteHeader(status)
+	case status != http.StatusOK: // it has no value
+		writeJSON(w, status, answer)
 	default:
 		x.t.writeAnswer(w, x.md.permit, answer)
 	}

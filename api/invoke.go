@@ -53,6 +53,8 @@ type call struct {
 	decided   uint64 // raft index at which the log decided on it; 0: not yet
 
 	brokerIssued time.Time // of the credential of the broker that calls in this agent's name
+
+	unreadable *fsmpb.Secret // the metadata of the deleted or destroyed version that a get was refused, or nil
 }
 
 type callKey struct{}

@@ -193,7 +193,8 @@ paths:
                         version: {type: integer}
                         created_at: {type: string, format: date-time}
                         size: {type: integer}
-                        deleted: {type: boolean}
+                        deleted: {type: boolean, description: "This version or the whole secret is deleted."}
+                        deleted_at: {type: string, format: date-time, description: "When Vault's API deleted this version by itself."}
                         destroyed: {type: boolean}
                         current: {type: boolean, description: A get without a version returns this one.}
                         pending: {type: boolean, description: This version was staged by a rotation in progress.}
@@ -1000,6 +1001,7 @@ components:
         metadata: {type: object, additionalProperties: {type: string}}
         created_at: {type: string, format: date-time}
         deleted_at: {type: string, format: date-time}
+        version_deleted: {type: boolean, description: "`deleted_at` applies only to the current version, which Vault's API deleted and can undelete."}
         size: {type: integer}
         by_provisioner: {type: boolean}
         destroyed: {type: boolean, description: "The current version was destroyed, so a get finds nothing."}

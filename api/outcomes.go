@@ -94,6 +94,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 
 const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/dev -- hexrd ... --agent TENANT/AGENT`"
 
+const undeleteInVault = "restore it with `vault kv undelete -versions=N MOUNT/PATH` (`hexrd versions` shows N), or put the secret again"
+
 const rebind = "To store another kind of secret here, set a new binding with `hexrd put --broker`"
 
 // reasonRefusals come before outcomeRefusals, where the log has given a reason.
@@ -109,6 +111,9 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_CURRENT_GONE: errNotFound.With("the current version was destroyed or has expired: put the secret again. " +
 		"While earlier versions remain (`hexrd versions`), it shadows the same path in broader scopes"),
 	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, so there is nothing to undelete. If a version was destroyed, put the value again"),
+	fsmpb.Reason_REASON_VERSION_DELETED: errNotFound.With("this version was deleted through Vault's API: " + undeleteInVault +
+		". While a deleted version is current, it shadows the same path in broader scopes"),
+	fsmpb.Reason_REASON_ONLY_VERSION_DELETED: errConflict.With("only the current version is deleted, through Vault's API: " + undeleteInVault),
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("no such secret in this scope: a write applies only to the scope it names, by default the agent's. " +
 		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",

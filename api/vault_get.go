@@ -21,10 +21,11 @@ func (v *vaultService) Get(ctx context.Context, req *hexrv1.GetRequest) (*hexrv1
 		return nil, err
 	}
 	decided, err := v.decideGets(ctx, []*fsmpb.Access{v.replica.fromCaller(c, a)})
-	if err == nil {
-		err = c.outcomeError(decided[0])
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := c.outcomeError(decided[0]); err != nil {
+		c.unreadable = decided[0].GetSecret()
 		return nil, err
 	}
 	return v.values.open(c, decided[0].GetSecret())

@@ -101,7 +101,7 @@ func secretInfo(secret *fsmpb.Secret) *hexrv1.SecretInfo {
 		ByProvisioner: secret.GetByProvisioner(), Rotation: period(secret.GetRotation()),
 		RotationDueAt: timestamp(secret.GetRotationDue()), Overdue: secret.GetOverdue(), Destroyed: secret.GetDestroyed(), OnlyBinding: secret.GetOnlyBinding(),
 		Binding: bindingInfo(secret.GetBinding()), Role: roleInfo(secret.GetRole()), ExpiresAt: timestamp(secret.GetExpiresAt()), Object: secret.GetObject(),
-		Limit: limitInfo(secret.GetLimit()), Usage: usageInfo(secret.GetCounts()),
+		Limit: limitInfo(secret.GetLimit()), Usage: usageInfo(secret.GetCounts()), VersionDeleted: secret.GetVersionDeleted(),
 	}
 }
 

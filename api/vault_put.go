@@ -15,6 +15,11 @@ var canaries = map[string]fsmpb.Canary{"refuse": fsmpb.Canary_CANARY_REFUSE, "bl
 
 // Put seals the value, and puts the sealed bytes through the log.
 func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1.PutResponse, error) {
+	return v.put(ctx, req, false)
+}
+
+// put checks the expected version as Vault does if vaultCAS is set.
+func (v *vaultService) put(ctx context.Context, req *hexrv1.PutRequest, vaultCAS bool) (*hexrv1.PutResponse, error) {
 	c := callOf(ctx)
 	defer clear(req.GetValue())
 	defer clear(req.GetExchangeSecret())
@@ -44,7 +49,7 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_Put{Put: &fsmpb.Put{
 			Path: string(s.path), Scope: s.scope.String(), Sealed: sealed, Size: uint64(value.Len()),
-			ExpectedVersion: req.ExpectedVersion, Labels: req.GetMetadata(), Rotation: rotation,
+			ExpectedVersion: req.ExpectedVersion, VaultCas: vaultCAS, Labels: req.GetMetadata(), Rotation: rotation,
 			Binding: binding, Role: role, Unsendable: role == nil && !sendable(value), Canary: canaries[req.GetCanary()],
 			Ttl: int64(req.GetExpiresIn().AsDuration()), Request: req.GetRequest(), Form: form, KeepLabels: req.GetKeepMetadata(),
 		}},

@@ -25,10 +25,11 @@ const (
 
 // Phrases in a row's Detail.
 const (
-	DetailCanary  = "canary"                    // of the put of one
-	DetailEnds    = "destroyed after "          // and the time, of a put with a TTL
-	DetailRenewal = "renewal"                   // of the rotation rows that a broker causes when it refreshes an OAuth grant
-	DetailBlocked = "the caller is blocked now" // at the end, of the read of a canary
+	DetailCanary     = "canary"                    // of the put of one
+	DetailEnds       = "destroyed after "          // and the time, of a put with a TTL
+	DetailRenewal    = "renewal"                   // of the rotation rows that a broker causes when it refreshes an OAuth grant
+	DetailOneVersion = "one version"               // of a delete or an undelete that leaves the other versions as they are
+	DetailBlocked    = "the caller is blocked now" // at the end, of the read of a canary
 )
 
 // Row is the record of one decided attempt. What is not a field here can't get

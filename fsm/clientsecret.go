@@ -15,7 +15,7 @@ import (
 // setClientSecret leaves the current version, its binding and its lease as they are.
 func (x *access) setClientSecret(op *fsmpb.SetClientSecret) *fsmpb.Result {
 	x.detail = "client secret"
-	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	switch {
 	case refused != nil:
 		return refused
@@ -56,7 +56,7 @@ func (x *access) releaseClientSecret(r *record) *fsmpb.Secret {
 		return nil
 	}
 	r = x.record(r.scope, r.path) // a use has read only the current version
-	if r.version(n).GetDestroyed() {
+	if v := r.version(n); v.GetDestroyed() || v.GetDeletedAt() != 0 {
 		return nil
 	}
 	return x.release(r, r.version(n)).GetSecret()

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -32,16 +34,16 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 	}
 	x.version = version
 	v := r.version(version)
-	if r.head.GetDeletedAt() != 0 {
-		return nil, nil, because(notFound(), fsmpb.Reason_REASON_DELETED)
-	}
-	if v == nil || v.GetDestroyed() || x.ended(v) {
-		if version == 0 {
-			return nil, nil, because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
-		}
-		return nil, nil, notFound()
-	}
-	if v.GetPending() && r.head.GetRotation().GetHolder() != x.caller.ID {
+	switch destroyed := v == nil || v.GetDestroyed() || x.ended(v); {
+	case r.head.GetDeletedAt() != 0:
+		return nil, nil, x.unreadable(r, v, fsmpb.Reason_REASON_DELETED)
+	case destroyed && version == 0:
+		return nil, nil, x.unreadable(r, v, fsmpb.Reason_REASON_CURRENT_GONE)
+	case destroyed:
+		return nil, nil, x.unreadable(r, v, fsmpb.Reason_REASON_NONE)
+	case v.GetDeletedAt() != 0:
+		return nil, nil, x.unreadable(r, v, fsmpb.Reason_REASON_VERSION_DELETED)
+	case v.GetPending() && r.head.GetRotation().GetHolder() != x.caller.ID:
 		return nil, nil, notFound()
 	}
 	x.version = v.GetVersion()
@@ -49,6 +51,18 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 		return nil, nil, x.readCanary(v)
 	}
 	return r, v, nil
+}
+
+// unreadable refuses a version that is deleted or destroyed. The result has the metadata that Vault sends with its 404.
+func (x *access) unreadable(r *record, v *fsmpb.VersionMeta, reason fsmpb.Reason) *fsmpb.Result {
+	res := because(notFound(), reason)
+	if x.st.Level >= 4 && v != nil && !v.GetPending() {
+		res.Value = &fsmpb.Result_Secret{Secret: &fsmpb.Secret{
+			Version: v.GetVersion(), CreatedAt: v.GetCreatedAt(), Labels: r.labels(x.t, v),
+			DeletedAt: cmp.Or(v.GetDeletedAt(), r.head.GetDeletedAt()), Destroyed: v.GetDestroyed() || x.ended(v),
+		}}
+	}
+	return res
 }
 
 // maxReleased bounds the bytes of values in the results of one entry, since the leader holds them all in memory. If a value does not

@@ -262,6 +262,17 @@ var levels = map[protoreflect.FullName]uint32{
 	// Closed epochs
 
 	// Deleted versions
+	"hexr.fsm.v1.Access.delete_version":       4,
+	"hexr.fsm.v1.Access.undelete_version":     4,
+	"hexr.fsm.v1.OneVersion.path":             4,
+	"hexr.fsm.v1.OneVersion.scope":            4,
+	"hexr.fsm.v1.OneVersion.version":          4,
+	"hexr.fsm.v1.VersionMeta.deleted_at":      4,
+	"hexr.fsm.v1.VersionInfo.deleted_at":      4,
+	"hexr.fsm.v1.Secret.version_deleted":      4,
+	"hexr.fsm.v1.Put.vault_cas":               4,
+	"hexr.fsm.v1.REASON_VERSION_DELETED":      4,
+	"hexr.fsm.v1.REASON_ONLY_VERSION_DELETED": 4,
 }
 
 // LevelOf returns the feature level that an access needs.

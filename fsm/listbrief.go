@@ -115,6 +115,6 @@ func (u *outliner) look(path string) (belongs bool) {
 // inOutline also holds for a deleted secret, because that can hide another scope's. Only a logged change can make it true.
 func (r *record) inOutline() bool {
 	isRole := func(v *fsmpb.VersionMeta) bool { return v.GetRole() != nil }
-	return r.listed() && (!inFolder(r.path) || r.head.GetBinding() != nil || r.head.GetDeletedAt() != 0 ||
+	return r.listed() && (!inFolder(r.path) || r.head.GetBinding() != nil || r.deletedAt() != 0 ||
 		slices.ContainsFunc(r.head.GetVersions(), isRole))
 }

@@ -96,6 +96,9 @@ var operations = map[protoreflect.Name]operation{
 	"oidc_remove":   {audit.OpIdentityRemove, operators, false, validateOIDCRemove, on((*fsmpb.Access).GetOidcRemove, (*access).oidcRemove)},
 	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},
 
+	"delete_version":   {audit.OpDelete, writers, false, validateChange, on((*fsmpb.Access).GetDeleteVersion, (*access).deleteVersion)},
+	"undelete_version": {audit.OpUndelete, writers, false, validateChange, on((*fsmpb.Access).GetUndeleteVersion, (*access).undeleteVersion)},
+
 	"set_client_secret": {audit.OpRotateStage, []Class{ClassProvisioner}, false, validateClientSecret, on((*fsmpb.Access).GetSetClientSecret, (*access).setClientSecret)},
 	"set_limit":         {audit.OpSettingsSet, []Class{ClassProvisioner}, false, validateSetLimit, on((*fsmpb.Access).GetSetLimit, (*access).setLimit)},
 

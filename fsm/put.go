@@ -94,7 +94,7 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 func (x *access) checkWrite(op *fsmpb.Put, r *record) *fsmpb.Result {
 	if op.ExpectedVersion != nil {
 		live := uint64(0)
-		if x.live(r) {
+		if x.live(r) || op.GetVaultCas() && r.present() && r.head.GetDeletedAt() == 0 {
 			live = r.current()
 		}
 		if op.GetExpectedVersion() != live {

@@ -38,8 +38,8 @@ func (st *State) CheckReceipt(rows Rows, id string, receipt *fsmpb.Receipt, now 
 	return fsmpb.Outcome_OUTCOME_GRANTED
 }
 
-// withdrew reports whether somebody destroyed version n, or a recovery lost it. A version that was only replaced doesn't count,
+// withdrew reports whether somebody deleted or destroyed version n, or a recovery lost it. A version that was only replaced doesn't count,
 // even after it was pruned or its grace period ended.
 func (r *record) withdrew(n uint64) bool {
-	return n <= r.head.GetEmptied() || n > r.head.GetVersion() || r.version(n).GetWithdrawn()
+	return n <= r.head.GetEmptied() || n > r.head.GetVersion() || r.version(n).GetWithdrawn() || r.version(n).GetDeletedAt() != 0
 }

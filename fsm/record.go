@@ -26,7 +26,7 @@ type record struct {
 type listState struct{ listed, undeleted bool }
 
 func (r *record) listState() listState {
-	return listState{r.listed(), r.present() && r.head.GetDeletedAt() == 0}
+	return listState{r.listed(), r.present() && r.deletedAt() == 0}
 }
 
 func recordKey(t Rows, s Scope, path string) []byte {
@@ -116,6 +116,7 @@ func (r *record) metadata(t Rows, now int64) *fsmpb.Secret {
 	}
 	secret := r.secret(t, r.version(0))
 	secret.Destroyed = secret.GetDestroyed() || endedBy(r.version(0), now)
+	secret.DeletedAt, secret.VersionDeleted = r.deletedAt(), r.deletedAt() != r.head.GetDeletedAt()
 	secret.Limit = r.head.GetLimit()
 	return secret
 }
@@ -145,7 +146,7 @@ func (r *record) liveAt(now int64) bool {
 		return false
 	}
 	v := r.version(0)
-	return v != nil && !v.GetDestroyed() && !endedBy(v, now)
+	return v != nil && !v.GetDestroyed() && v.GetDeletedAt() == 0 && !endedBy(v, now)
 }
 
 // CurrentVersion is the version that a get reads; nil where none is kept.

@@ -57,8 +57,8 @@ func (x *access) renewBegin(op *fsmpb.RenewBegin) *fsmpb.Result {
 }
 
 // renewCommit replaces the current version. The provider has already spent the old refresh token, so a refusal loses the grant.
-// It therefore ignores quotas, and also updates a deleted record, which may be undeleted. The record gains no version, and its
-// writer, expiry and rotation schedule stay as they are.
+// It therefore ignores quotas, and also updates a deleted record or version, which may be undeleted. The record gains no version,
+// and its deletion, writer, expiry and rotation schedule stay as they are.
 func (x *access) renewCommit(op *fsmpb.RenewCommit) *fsmpb.Result {
 	scope, err := parseFullScope(op.GetScope(), x.st.TrustDomain)
 	if err != nil || scope.Tenant != x.caller.Tenant {
@@ -75,6 +75,7 @@ func (x *access) renewCommit(op *fsmpb.RenewCommit) *fsmpb.Result {
 		return because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
 	}
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), r.labels(x.t, old))
+	v.DeletedAt = old.GetDeletedAt()
 	x.dropVersion(r, old, x.t.Delete) // as prune does, or every renewal would cause a compaction
 	r.head.Versions = slices.DeleteFunc(r.head.Versions, func(o *fsmpb.VersionMeta) bool { return o == old })
 	if old.GetExpiresAt() != 0 {
@@ -83,7 +84,7 @@ func (x *access) renewCommit(op *fsmpb.RenewCommit) *fsmpb.Result {
 	r.head.Current, r.head.Rotation = 0, nil
 	x.save(r)
 	x.version = v.GetVersion()
-	if r.head.GetDeletedAt() == 0 {
+	if r.deletedAt() == 0 {
 		x.logChange(r, fsmpb.Change_KIND_ROTATE, x.version)
 	}
 	return x.written(r, x.version)

@@ -24,6 +24,8 @@ func (x *access) rollback(op *fsmpb.Rollback) *fsmpb.Result {
 		return because(notFound(), fsmpb.Reason_REASON_NO_EARLIER_VERSION)
 	case old.GetDestroyed() || x.ended(old):
 		return gone()
+	case old.GetDeletedAt() != 0:
+		return versionDeleted()
 	}
 	bound, ok := x.bindingToRestore(r, old)
 	if !ok {

@@ -17,7 +17,7 @@ import (
 // rotateBegin acquires the lease, takes over an expired one, or extends the caller's own. A version that the previous rotator left
 // pending is kept if it can still be committed, so that the new one can decide what to do with it.
 func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
-	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -73,7 +73,7 @@ func (x *access) holdsLease(r *record, generation uint64) bool {
 
 // rotateStage makes the pending version. Unless the access has labels, it gets those of the current one.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
-	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -130,7 +130,7 @@ func (x *access) dropPending(r *record) {
 // is: a put in between wins. It doesn't repeat the other checks of rotateStage. The
 // service may already have the staged value, and a refusal now would lose it.
 func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
-	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}

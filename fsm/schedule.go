@@ -19,7 +19,7 @@ func validPeriod(p int64) bool { return p == 0 || p >= minPeriod && p <= maxPeri
 // The caller saves the record.
 func (x *access) scheduleRotation(r *record) {
 	x.unscheduleRotation(r)
-	if r.head.GetPeriod() == 0 {
+	if r.head.GetPeriod() == 0 || r.deletedAt() != 0 {
 		return
 	}
 	r.head.DueAt = max(r.head.GetCurrentSince()+r.head.GetPeriod(), x.st.Time)

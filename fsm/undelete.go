@@ -17,8 +17,10 @@ func (x *access) undelete(op *fsmpb.Undelete) *fsmpb.Result {
 		return because(notFound(), fsmpb.Reason_REASON_NOT_IN_SCOPE)
 	case !r.present():
 		return gone()
-	case r.head.GetDeletedAt() == 0:
+	case r.deletedAt() == 0:
 		return because(conflict(), fsmpb.Reason_REASON_NOT_DELETED)
+	case r.head.GetDeletedAt() == 0:
+		return because(conflict(), fsmpb.Reason_REASON_ONLY_VERSION_DELETED)
 	case x.st.Time > cmp.Or(r.head.GetPurgeAt(), r.head.GetDeletedAt()+x.st.Settings.GetUndeleteWindow()):
 		return gone()
 	}

@@ -18,7 +18,7 @@ func (s *Store) CountSecrets(ctx context.Context) (count uint64, err error) {
 		if err := r.rowAt(it, &h); err != nil {
 			return false, err
 		}
-		if current := fsm.CurrentVersion(&h); h.GetDeletedAt() == 0 && current != nil && !current.GetDestroyed() {
+		if current := fsm.CurrentVersion(&h); h.GetDeletedAt() == 0 && current != nil && !current.GetDestroyed() && current.GetDeletedAt() == 0 {
 			count++
 		}
 		return true, ctx.Err()

@@ -16,8 +16,8 @@ const cachedVersions = 3 << 19
 // open a head from the disk: with 100,000 secrets, three nodes answer
 // about a quarter more gets with the cache. Only Apply uses it.
 //
-// It has no pointers, so the garbage collector skips it. It holds only plain records. Deleted records, canaries, and records with
-// labels, a binding, a cloud role, an expiry or a rotation schedule are read from their heads.
+// It has no pointers, so the garbage collector skips it. It holds only plain records. Deleted records and versions, canaries, and
+// records with labels, a binding, a cloud role, an expiry or a rotation schedule are read from their heads.
 type currentVersions map[recordID]currentVersion
 
 // recordID is the first half of a record's key, which is an HMAC.
@@ -52,7 +52,7 @@ func (c currentVersions) keep(record []byte, h *fsmpb.Head) {
 func plainVersion(h *fsmpb.Head) (currentVersion, bool) {
 	v := fsm.CurrentVersion(h)
 	if v == nil || v.GetDestroyed() || v.GetPending() || v.GetBrokered() || v.GetRole() != nil || v.GetCanary() != 0 || v.GetExpiresAt() != 0 || v.GetLabelled() ||
-		h.GetDeletedAt() != 0 || h.GetPeriod() != 0 || h.GetDueAt() != 0 || h.GetOverdue() ||
+		h.GetDeletedAt() != 0 || v.GetDeletedAt() != 0 || h.GetPeriod() != 0 || h.GetDueAt() != 0 || h.GetOverdue() ||
 		v.GetSize() > seal.MaxValue || v.GetVersion() > math.MaxUint32 {
 		return currentVersion{}, false
 	}

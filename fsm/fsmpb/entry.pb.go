@@ -194,17 +194,19 @@ type Reason int32
 const (
 	Reason_REASON_NONE Reason = 0
 	// Secrets
-	Reason_REASON_PROVISIONERS_ONLY Reason = 1 // the put has a field that only provisioners may set
-	Reason_REASON_PROVISIONED       Reason = 2 // a provisioner put the secret, and an agent wants to change it
-	Reason_REASON_UNSENDABLE        Reason = 5 // the secret is brokered, and no broker could send the value
-	Reason_REASON_LOSES_BINDING     Reason = 6 // a rotation would leave readable what a put keeps brokered
-	Reason_REASON_LEASE_HELD        Reason = 7 // by another rotator
-	Reason_REASON_LEASE_LOST        Reason = 8
-	Reason_REASON_PUT_MEANWHILE     Reason = 15 // a put came during the rotation
-	Reason_REASON_DELETED           Reason = 11
-	Reason_REASON_NOT_DELETED       Reason = 12
-	Reason_REASON_NOT_IN_SCOPE      Reason = 13 // a change, unlike a read, looks in one scope only
-	Reason_REASON_CURRENT_GONE      Reason = 14 // the current version is destroyed or has expired
+	Reason_REASON_PROVISIONERS_ONLY    Reason = 1 // the put has a field that only provisioners may set
+	Reason_REASON_PROVISIONED          Reason = 2 // a provisioner put the secret, and an agent wants to change it
+	Reason_REASON_UNSENDABLE           Reason = 5 // the secret is brokered, and no broker could send the value
+	Reason_REASON_LOSES_BINDING        Reason = 6 // a rotation would leave readable what a put keeps brokered
+	Reason_REASON_LEASE_HELD           Reason = 7 // by another rotator
+	Reason_REASON_LEASE_LOST           Reason = 8
+	Reason_REASON_PUT_MEANWHILE        Reason = 15 // a put came during the rotation
+	Reason_REASON_DELETED              Reason = 11
+	Reason_REASON_NOT_DELETED          Reason = 12
+	Reason_REASON_NOT_IN_SCOPE         Reason = 13 // a change, unlike a read, looks in one scope only
+	Reason_REASON_CURRENT_GONE         Reason = 14 // the current version is destroyed or has expired
+	Reason_REASON_VERSION_DELETED      Reason = 140
+	Reason_REASON_ONLY_VERSION_DELETED Reason = 141 // an undelete of a record that is not deleted, though its current version is
 	// Requests for secrets
 	Reason_REASON_REQUEST_NOT_OPEN  Reason = 3
 	Reason_REASON_APPROVAL_REPLACES Reason = 4 // the secret that a request asks for exists by now
@@ -289,6 +291,8 @@ var (
 		12:  "REASON_NOT_DELETED",
 		13:  "REASON_NOT_IN_SCOPE",
 		14:  "REASON_CURRENT_GONE",
+		140: "REASON_VERSION_DELETED",
+		141: "REASON_ONLY_VERSION_DELETED",
 		3:   "REASON_REQUEST_NOT_OPEN",
 		4:   "REASON_APPROVAL_REPLACES",
 		9:   "REASON_HAS_SECRET",
@@ -346,73 +350,75 @@ var (
 		114: "REASON_NO_READ_ONLY",
 	}
 	Reason_value = map[string]int32{
-		"REASON_NONE":               0,
-		"REASON_PROVISIONERS_ONLY":  1,
-		"REASON_PROVISIONED":        2,
-		"REASON_UNSENDABLE":         5,
-		"REASON_LOSES_BINDING":      6,
-		"REASON_LEASE_HELD":         7,
-		"REASON_LEASE_LOST":         8,
-		"REASON_PUT_MEANWHILE":      15,
-		"REASON_DELETED":            11,
-		"REASON_NOT_DELETED":        12,
-		"REASON_NOT_IN_SCOPE":       13,
-		"REASON_CURRENT_GONE":       14,
-		"REASON_REQUEST_NOT_OPEN":   3,
-		"REASON_APPROVAL_REPLACES":  4,
-		"REASON_HAS_SECRET":         9,
-		"REASON_TOO_MANY_REQUESTS":  10,
-		"REASON_HAS_CLUSTER":        20,
-		"REASON_NO_MEMBER":          21,
-		"REASON_MEMBERS_CHANGED":    22,
-		"REASON_MEMBER_EXISTS":      23,
-		"REASON_TOO_MANY_MEMBERS":   24,
-		"REASON_TOKEN_NEEDED":       25,
-		"REASON_TOKEN_INVALID":      26,
-		"REASON_KEY_PENDING":        30,
-		"REASON_KEY_NOT_READY":      31,
-		"REASON_TOO_MANY_KEYS":      32,
-		"REASON_HAS_RECOVERY_KEY":   33,
-		"REASON_LIST_FULL":          40,
-		"REASON_NOT_BLOCKED":        41,
-		"REASON_NO_RULE":            42,
-		"REASON_PATTERN_FITS":       43,
-		"REASON_NO_TOKEN":           44,
-		"REASON_OLD_CHECKPOINT":     50,
-		"REASON_REVOKED":            55,
-		"REASON_BROKER_REVOKED":     56,
-		"REASON_REVOKES_FUTURE":     57,
-		"REASON_REVOKES_CALLER":     58,
-		"REASON_STAYS_REVOKED":      59,
-		"REASON_SIGNER_CHANGED":     60,
-		"REASON_NOT_OWN_BROKER":     61,
-		"REASON_NO_OIDC_ISSUER":     62,
-		"REASON_ISSUER_EXISTS":      63,
-		"REASON_ISSUER_OVERLAPS":    64,
-		"REASON_STATIC_KEYS":        65,
-		"REASON_VAULT_API_OFF":      66,
-		"REASON_NO_VAULT_CLASS":     67,
-		"REASON_TOKEN_CHAIN":        68,
-		"REASON_BROKERED_OBJECT":    70,
-		"REASON_NEEDS_PRIVATE_KEY":  71,
-		"REASON_NEEDS_GRANT":        72,
-		"REASON_NEEDS_EXCHANGE":     73,
-		"REASON_ROLE_WITH_EXCHANGE": 74,
-		"REASON_NEEDS_PASSWORD":     75,
-		"REASON_NOT_RENEWABLE":      80,
-		"REASON_NOT_ROTATABLE":      81,
-		"REASON_NO_GRANT":           82,
-		"REASON_NO_EARLIER_VERSION": 90,
-		"REASON_BINDING_CHANGED":    91,
-		"REASON_ROLLBACK_OF_GRANT":  92,
-		"REASON_OWN_SCOPES_ONLY":    190,
-		"REASON_SCOPES_NOT_INDEXED": 191,
-		"REASON_BROKER_TOO_OLD":     100,
-		"REASON_LIMIT_REACHED":      110,
-		"REASON_READ_ONLY":          111,
-		"REASON_NOT_BROKERED":       112,
-		"REASON_LOSES_LIMIT":        113,
-		"REASON_NO_READ_ONLY":       114,
+		"REASON_NONE":                 0,
+		"REASON_PROVISIONERS_ONLY":    1,
+		"REASON_PROVISIONED":          2,
+		"REASON_UNSENDABLE":           5,
+		"REASON_LOSES_BINDING":        6,
+		"REASON_LEASE_HELD":           7,
+		"REASON_LEASE_LOST":           8,
+		"REASON_PUT_MEANWHILE":        15,
+		"REASON_DELETED":              11,
+		"REASON_NOT_DELETED":          12,
+		"REASON_NOT_IN_SCOPE":         13,
+		"REASON_CURRENT_GONE":         14,
+		"REASON_VERSION_DELETED":      140,
+		"REASON_ONLY_VERSION_DELETED": 141,
+		"REASON_REQUEST_NOT_OPEN":     3,
+		"REASON_APPROVAL_REPLACES":    4,
+		"REASON_HAS_SECRET":           9,
+		"REASON_TOO_MANY_REQUESTS":    10,
+		"REASON_HAS_CLUSTER":          20,
+		"REASON_NO_MEMBER":            21,
+		"REASON_MEMBERS_CHANGED":      22,
+		"REASON_MEMBER_EXISTS":        23,
+		"REASON_TOO_MANY_MEMBERS":     24,
+		"REASON_TOKEN_NEEDED":         25,
+		"REASON_TOKEN_INVALID":        26,
+		"REASON_KEY_PENDING":          30,
+		"REASON_KEY_NOT_READY":        31,
+		"REASON_TOO_MANY_KEYS":        32,
+		"REASON_HAS_RECOVERY_KEY":     33,
+		"REASON_LIST_FULL":            40,
+		"REASON_NOT_BLOCKED":          41,
+		"REASON_NO_RULE":              42,
+		"REASON_PATTERN_FITS":         43,
+		"REASON_NO_TOKEN":             44,
+		"REASON_OLD_CHECKPOINT":       50,
+		"REASON_REVOKED":              55,
+		"REASON_BROKER_REVOKED":       56,
+		"REASON_REVOKES_FUTURE":       57,
+		"REASON_REVOKES_CALLER":       58,
+		"REASON_STAYS_REVOKED":        59,
+		"REASON_SIGNER_CHANGED":       60,
+		"REASON_NOT_OWN_BROKER":       61,
+		"REASON_NO_OIDC_ISSUER":       62,
+		"REASON_ISSUER_EXISTS":        63,
+		"REASON_ISSUER_OVERLAPS":      64,
+		"REASON_STATIC_KEYS":          65,
+		"REASON_VAULT_API_OFF":        66,
+		"REASON_NO_VAULT_CLASS":       67,
+		"REASON_TOKEN_CHAIN":          68,
+		"REASON_BROKERED_OBJECT":      70,
+		"REASON_NEEDS_PRIVATE_KEY":    71,
+		"REASON_NEEDS_GRANT":          72,
+		"REASON_NEEDS_EXCHANGE":       73,
+		"REASON_ROLE_WITH_EXCHANGE":   74,
+		"REASON_NEEDS_PASSWORD":       75,
+		"REASON_NOT_RENEWABLE":        80,
+		"REASON_NOT_ROTATABLE":        81,
+		"REASON_NO_GRANT":             82,
+		"REASON_NO_EARLIER_VERSION":   90,
+		"REASON_BINDING_CHANGED":      91,
+		"REASON_ROLLBACK_OF_GRANT":    92,
+		"REASON_OWN_SCOPES_ONLY":      190,
+		"REASON_SCOPES_NOT_INDEXED":   191,
+		"REASON_BROKER_TOO_OLD":       100,
+		"REASON_LIMIT_REACHED":        110,
+		"REASON_READ_ONLY":            111,
+		"REASON_NOT_BROKERED":         112,
+		"REASON_LOSES_LIMIT":          113,
+		"REASON_NO_READ_ONLY":         114,
 	}
 )
 
@@ -737,6 +743,8 @@ type Access struct {
 	//	*Access_List
 	//	*Access_Delete
 	//	*Access_Undelete
+	//	*Access_DeleteVersion
+	//	*Access_UndeleteVersion
 	//	*Access_Destroy
 	//	*Access_Describe
 	//	*Access_Versions
@@ -992,6 +1000,24 @@ func (x *Access) GetUndelete() *Undelete {
 	if x != nil {
 		if x, ok := x.Op.(*Access_Undelete); ok {
 			return x.Undelete
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetDeleteVersion() *OneVersion {
+	if x != nil {
+		if x, ok := x.Op.(*Access_DeleteVersion); ok {
+			return x.DeleteVersion
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetUndeleteVersion() *OneVersion {
+	if x != nil {
+		if x, ok := x.Op.(*Access_UndeleteVersion); ok {
+			return x.UndeleteVersion
 		}
 	}
 	return nil
@@ -1619,6 +1645,14 @@ type Access_Undelete struct {
 	Undelete *Undelete `protobuf:"bytes,25,opt,name=undelete,proto3,oneof"`
 }
 
+type Access_DeleteVersion struct {
+	DeleteVersion *OneVersion `protobuf:"bytes,122,opt,name=delete_version,json=deleteVersion,proto3,oneof"`
+}
+
+type Access_UndeleteVersion struct {
+	UndeleteVersion *OneVersion `protobuf:"bytes,123,opt,name=undelete_version,json=undeleteVersion,proto3,oneof"`
+}
+
 type Access_Destroy struct {
 	Destroy *Destroy `protobuf:"bytes,26,opt,name=destroy,proto3,oneof"`
 }
@@ -1894,6 +1928,10 @@ func (*Access_List) isAccess_Op() {}
 func (*Access_Delete) isAccess_Op() {}
 
 func (*Access_Undelete) isAccess_Op() {}
+
+func (*Access_DeleteVersion) isAccess_Op() {}
+
+func (*Access_UndeleteVersion) isAccess_Op() {}
 
 func (*Access_Destroy) isAccess_Op() {}
 
@@ -2277,7 +2315,7 @@ type isResult_Value interface {
 }
 
 type Result_Secret struct {
-	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed); an unbound use (only binding)
+	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed); an unbound use (only binding); a read of a deleted version
 }
 
 type Result_Written struct {
@@ -2460,7 +2498,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xc3$\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xcb%\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2483,7 +2521,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x03put\x18\x16 \x01(\v2\x10.hexr.fsm.v1.PutH\x00R\x03put\x12'\n" +
 	"\x04list\x18\x17 \x01(\v2\x11.hexr.fsm.v1.ListH\x00R\x04list\x12-\n" +
 	"\x06delete\x18\x18 \x01(\v2\x13.hexr.fsm.v1.DeleteH\x00R\x06delete\x123\n" +
-	"\bundelete\x18\x19 \x01(\v2\x15.hexr.fsm.v1.UndeleteH\x00R\bundelete\x120\n" +
+	"\bundelete\x18\x19 \x01(\v2\x15.hexr.fsm.v1.UndeleteH\x00R\bundelete\x12@\n" +
+	"\x0edelete_version\x18z \x01(\v2\x17.hexr.fsm.v1.OneVersionH\x00R\rdeleteVersion\x12D\n" +
+	"\x10undelete_version\x18{ \x01(\v2\x17.hexr.fsm.v1.OneVersionH\x00R\x0fundeleteVersion\x120\n" +
 	"\adestroy\x18\x1a \x01(\v2\x14.hexr.fsm.v1.DestroyH\x00R\adestroy\x123\n" +
 	"\bdescribe\x18\x1b \x01(\v2\x15.hexr.fsm.v1.DescribeH\x00R\bdescribe\x123\n" +
 	"\bversions\x18\x1c \x01(\v2\x15.hexr.fsm.v1.VersionsH\x00R\bversions\x12:\n" +
@@ -2628,7 +2668,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xc4\r\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\x83\x0e\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2642,6 +2682,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x12REASON_NOT_DELETED\x10\f\x12\x17\n" +
 	"\x13REASON_NOT_IN_SCOPE\x10\r\x12\x17\n" +
 	"\x13REASON_CURRENT_GONE\x10\x0e\x12\x1b\n" +
+	"\x16REASON_VERSION_DELETED\x10\x8c\x01\x12 \n" +
+	"\x1bREASON_ONLY_VERSION_DELETED\x10\x8d\x01\x12\x1b\n" +
 	"\x17REASON_REQUEST_NOT_OPEN\x10\x03\x12\x1c\n" +
 	"\x18REASON_APPROVAL_REPLACES\x10\x04\x12\x15\n" +
 	"\x11REASON_HAS_SECRET\x10\t\x12\x1c\n" +
@@ -2731,193 +2773,196 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*List)(nil),            // 14: hexr.fsm.v1.List
 	(*Delete)(nil),          // 15: hexr.fsm.v1.Delete
 	(*Undelete)(nil),        // 16: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 17: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 18: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 19: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 20: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 21: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 22: hexr.fsm.v1.AuditVerify
-	(*TokenCreate)(nil),     // 23: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 24: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 25: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 26: hexr.fsm.v1.Join
-	(*KeyRelease)(nil),      // 27: hexr.fsm.v1.KeyRelease
-	(*MemberPromote)(nil),   // 28: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 29: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 30: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 31: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 32: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 33: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 34: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 35: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 36: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 37: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 38: hexr.fsm.v1.Sweep
-	(*IndexScopes)(nil),     // 39: hexr.fsm.v1.IndexScopes
-	(*ThrottleSummary)(nil), // 40: hexr.fsm.v1.ThrottleSummary
-	(*KeyAdd)(nil),          // 41: hexr.fsm.v1.KeyAdd
-	(*KeyDurable)(nil),      // 42: hexr.fsm.v1.KeyDurable
-	(*KeyActivate)(nil),     // 43: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 44: hexr.fsm.v1.KeyRewrap
-	(*KeyUse)(nil),          // 45: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 46: hexr.fsm.v1.KeysGet
-	(*AuditCheckpoint)(nil), // 47: hexr.fsm.v1.AuditCheckpoint
-	(*RecoveryCreate)(nil),  // 48: hexr.fsm.v1.RecoveryCreate
-	(*Watch)(nil),           // 49: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 50: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 51: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 52: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 53: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 54: hexr.fsm.v1.RotateSchedule
-	(*IdentityAdd)(nil),     // 55: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 56: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 57: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 58: hexr.fsm.v1.IdentityRefused
-	(*Use)(nil),             // 59: hexr.fsm.v1.Use
-	(*IssueToken)(nil),      // 60: hexr.fsm.v1.IssueToken
-	(*RequestSecret)(nil),   // 61: hexr.fsm.v1.RequestSecret
-	(*ListRequests)(nil),    // 62: hexr.fsm.v1.ListRequests
-	(*DenyRequest)(nil),     // 63: hexr.fsm.v1.DenyRequest
-	(*Recover)(nil),         // 64: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 65: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 66: hexr.fsm.v1.BackupStored
-	(*AuditArchived)(nil),   // 67: hexr.fsm.v1.AuditArchived
-	(*AuditRemove)(nil),     // 68: hexr.fsm.v1.AuditRemove
-	(*AuditWitnessed)(nil),  // 69: hexr.fsm.v1.AuditWitnessed
-	(*WrongClass)(nil),      // 70: hexr.fsm.v1.WrongClass
-	(*RaiseLevel)(nil),      // 71: hexr.fsm.v1.RaiseLevel
-	(*Login)(nil),           // 72: hexr.fsm.v1.Login
-	(*BrokerToken)(nil),     // 73: hexr.fsm.v1.BrokerToken
-	(*OIDCAdd)(nil),         // 74: hexr.fsm.v1.OIDCAdd
-	(*OIDCRemove)(nil),      // 75: hexr.fsm.v1.OIDCRemove
-	(*OIDCSetKeys)(nil),     // 76: hexr.fsm.v1.OIDCSetKeys
-	(*VaultToken)(nil),      // 77: hexr.fsm.v1.VaultToken
-	(*RenewBegin)(nil),      // 78: hexr.fsm.v1.RenewBegin
-	(*RenewCommit)(nil),     // 79: hexr.fsm.v1.RenewCommit
-	(*Rollback)(nil),        // 80: hexr.fsm.v1.Rollback
-	(*SetClientSecret)(nil), // 81: hexr.fsm.v1.SetClientSecret
-	(*SetLimit)(nil),        // 82: hexr.fsm.v1.SetLimit
-	(*Receipt)(nil),         // 83: hexr.fsm.v1.Receipt
-	(*Secret)(nil),          // 84: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 85: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 86: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 87: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 88: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 89: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 90: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 91: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 92: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 93: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 94: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 95: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 96: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 97: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 98: hexr.fsm.v1.SVIDGrant
+	(*OneVersion)(nil),      // 17: hexr.fsm.v1.OneVersion
+	(*Destroy)(nil),         // 18: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 19: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 20: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 21: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 22: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 23: hexr.fsm.v1.AuditVerify
+	(*TokenCreate)(nil),     // 24: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 25: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 26: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 27: hexr.fsm.v1.Join
+	(*KeyRelease)(nil),      // 28: hexr.fsm.v1.KeyRelease
+	(*MemberPromote)(nil),   // 29: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 30: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 31: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 32: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 33: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 34: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 35: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 36: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 37: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 38: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 39: hexr.fsm.v1.Sweep
+	(*IndexScopes)(nil),     // 40: hexr.fsm.v1.IndexScopes
+	(*ThrottleSummary)(nil), // 41: hexr.fsm.v1.ThrottleSummary
+	(*KeyAdd)(nil),          // 42: hexr.fsm.v1.KeyAdd
+	(*KeyDurable)(nil),      // 43: hexr.fsm.v1.KeyDurable
+	(*KeyActivate)(nil),     // 44: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 45: hexr.fsm.v1.KeyRewrap
+	(*KeyUse)(nil),          // 46: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 47: hexr.fsm.v1.KeysGet
+	(*AuditCheckpoint)(nil), // 48: hexr.fsm.v1.AuditCheckpoint
+	(*RecoveryCreate)(nil),  // 49: hexr.fsm.v1.RecoveryCreate
+	(*Watch)(nil),           // 50: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 51: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 52: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 53: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 54: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 55: hexr.fsm.v1.RotateSchedule
+	(*IdentityAdd)(nil),     // 56: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 57: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 58: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 59: hexr.fsm.v1.IdentityRefused
+	(*Use)(nil),             // 60: hexr.fsm.v1.Use
+	(*IssueToken)(nil),      // 61: hexr.fsm.v1.IssueToken
+	(*RequestSecret)(nil),   // 62: hexr.fsm.v1.RequestSecret
+	(*ListRequests)(nil),    // 63: hexr.fsm.v1.ListRequests
+	(*DenyRequest)(nil),     // 64: hexr.fsm.v1.DenyRequest
+	(*Recover)(nil),         // 65: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 66: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 67: hexr.fsm.v1.BackupStored
+	(*AuditArchived)(nil),   // 68: hexr.fsm.v1.AuditArchived
+	(*AuditRemove)(nil),     // 69: hexr.fsm.v1.AuditRemove
+	(*AuditWitnessed)(nil),  // 70: hexr.fsm.v1.AuditWitnessed
+	(*WrongClass)(nil),      // 71: hexr.fsm.v1.WrongClass
+	(*RaiseLevel)(nil),      // 72: hexr.fsm.v1.RaiseLevel
+	(*Login)(nil),           // 73: hexr.fsm.v1.Login
+	(*BrokerToken)(nil),     // 74: hexr.fsm.v1.BrokerToken
+	(*OIDCAdd)(nil),         // 75: hexr.fsm.v1.OIDCAdd
+	(*OIDCRemove)(nil),      // 76: hexr.fsm.v1.OIDCRemove
+	(*OIDCSetKeys)(nil),     // 77: hexr.fsm.v1.OIDCSetKeys
+	(*VaultToken)(nil),      // 78: hexr.fsm.v1.VaultToken
+	(*RenewBegin)(nil),      // 79: hexr.fsm.v1.RenewBegin
+	(*RenewCommit)(nil),     // 80: hexr.fsm.v1.RenewCommit
+	(*Rollback)(nil),        // 81: hexr.fsm.v1.Rollback
+	(*SetClientSecret)(nil), // 82: hexr.fsm.v1.SetClientSecret
+	(*SetLimit)(nil),        // 83: hexr.fsm.v1.SetLimit
+	(*Receipt)(nil),         // 84: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 85: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 86: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 87: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 88: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 89: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 90: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 91: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 92: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 93: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 94: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 95: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 96: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 97: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 98: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 99: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
-	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
-	7,  // 1: hexr.fsm.v1.Entry.accesses:type_name -> hexr.fsm.v1.Access
-	10, // 2: hexr.fsm.v1.Entry.marks:type_name -> hexr.fsm.v1.Mark
-	7,  // 3: hexr.fsm.v1.Proposal.accesses:type_name -> hexr.fsm.v1.Access
-	10, // 4: hexr.fsm.v1.Proposal.mark:type_name -> hexr.fsm.v1.Mark
-	8,  // 5: hexr.fsm.v1.ProposalReply.results:type_name -> hexr.fsm.v1.Result
-	0,  // 6: hexr.fsm.v1.Access.svid:type_name -> hexr.fsm.v1.SVIDKind
-	11, // 7: hexr.fsm.v1.Access.bootstrap:type_name -> hexr.fsm.v1.Bootstrap
-	12, // 8: hexr.fsm.v1.Access.get:type_name -> hexr.fsm.v1.Get
-	13, // 9: hexr.fsm.v1.Access.put:type_name -> hexr.fsm.v1.Put
-	14, // 10: hexr.fsm.v1.Access.list:type_name -> hexr.fsm.v1.List
-	15, // 11: hexr.fsm.v1.Access.delete:type_name -> hexr.fsm.v1.Delete
-	16, // 12: hexr.fsm.v1.Access.undelete:type_name -> hexr.fsm.v1.Undelete
-	17, // 13: hexr.fsm.v1.Access.destroy:type_name -> hexr.fsm.v1.Destroy
-	18, // 14: hexr.fsm.v1.Access.describe:type_name -> hexr.fsm.v1.Describe
-	19, // 15: hexr.fsm.v1.Access.versions:type_name -> hexr.fsm.v1.Versions
-	20, // 16: hexr.fsm.v1.Access.audit_query:type_name -> hexr.fsm.v1.AuditQuery
-	21, // 17: hexr.fsm.v1.Access.audit_tail:type_name -> hexr.fsm.v1.AuditTail
-	22, // 18: hexr.fsm.v1.Access.audit_verify:type_name -> hexr.fsm.v1.AuditVerify
-	23, // 19: hexr.fsm.v1.Access.token_create:type_name -> hexr.fsm.v1.TokenCreate
-	24, // 20: hexr.fsm.v1.Access.token_list:type_name -> hexr.fsm.v1.TokenList
-	25, // 21: hexr.fsm.v1.Access.token_revoke:type_name -> hexr.fsm.v1.TokenRevoke
-	26, // 22: hexr.fsm.v1.Access.join:type_name -> hexr.fsm.v1.Join
-	27, // 23: hexr.fsm.v1.Access.key_release:type_name -> hexr.fsm.v1.KeyRelease
-	28, // 24: hexr.fsm.v1.Access.member_promote:type_name -> hexr.fsm.v1.MemberPromote
-	29, // 25: hexr.fsm.v1.Access.member_remove:type_name -> hexr.fsm.v1.MemberRemove
-	30, // 26: hexr.fsm.v1.Access.member_transfer:type_name -> hexr.fsm.v1.MemberTransfer
-	31, // 27: hexr.fsm.v1.Access.member_leave:type_name -> hexr.fsm.v1.MemberLeave
-	32, // 28: hexr.fsm.v1.Access.member_announce:type_name -> hexr.fsm.v1.MemberAnnounce
-	33, // 29: hexr.fsm.v1.Access.settings_get:type_name -> hexr.fsm.v1.SettingsGet
-	34, // 30: hexr.fsm.v1.Access.settings_set:type_name -> hexr.fsm.v1.SettingsSet
-	35, // 31: hexr.fsm.v1.Access.block:type_name -> hexr.fsm.v1.Block
-	36, // 32: hexr.fsm.v1.Access.unblock:type_name -> hexr.fsm.v1.Unblock
-	37, // 33: hexr.fsm.v1.Access.block_list:type_name -> hexr.fsm.v1.BlockList
-	38, // 34: hexr.fsm.v1.Access.sweep:type_name -> hexr.fsm.v1.Sweep
-	39, // 35: hexr.fsm.v1.Access.index_scopes:type_name -> hexr.fsm.v1.IndexScopes
-	40, // 36: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
-	41, // 37: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
-	42, // 38: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
-	43, // 39: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
-	44, // 40: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
-	45, // 41: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
-	46, // 42: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
-	47, // 43: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
-	48, // 44: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
-	49, // 45: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
-	50, // 46: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
-	51, // 47: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
-	52, // 48: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
-	53, // 49: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
-	54, // 50: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
-	55, // 51: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
-	56, // 52: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
-	57, // 53: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
-	58, // 54: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
-	59, // 55: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
-	60, // 56: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
-	61, // 57: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
-	62, // 58: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
-	63, // 59: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
-	64, // 60: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
-	65, // 61: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
-	66, // 62: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
-	67, // 63: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
-	68, // 64: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
-	69, // 65: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
-	70, // 66: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
-	71, // 67: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
-	72, // 68: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
-	73, // 69: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
-	74, // 70: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
-	75, // 71: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
-	76, // 72: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
-	77, // 73: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
-	78, // 74: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
-	79, // 75: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
-	80, // 76: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
-	81, // 77: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
-	82, // 78: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
-	1,  // 79: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 80: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	83, // 81: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
-	84, // 82: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	85, // 83: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	86, // 84: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	87, // 85: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	88, // 86: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	89, // 87: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	90, // 88: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	91, // 89: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	92, // 90: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	93, // 91: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	94, // 92: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	95, // 93: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	96, // 94: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	97, // 95: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	98, // 96: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 97: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	4,   // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
+	7,   // 1: hexr.fsm.v1.Entry.accesses:type_name -> hexr.fsm.v1.Access
+	10,  // 2: hexr.fsm.v1.Entry.marks:type_name -> hexr.fsm.v1.Mark
+	7,   // 3: hexr.fsm.v1.Proposal.accesses:type_name -> hexr.fsm.v1.Access
+	10,  // 4: hexr.fsm.v1.Proposal.mark:type_name -> hexr.fsm.v1.Mark
+	8,   // 5: hexr.fsm.v1.ProposalReply.results:type_name -> hexr.fsm.v1.Result
+	0,   // 6: hexr.fsm.v1.Access.svid:type_name -> hexr.fsm.v1.SVIDKind
+	11,  // 7: hexr.fsm.v1.Access.bootstrap:type_name -> hexr.fsm.v1.Bootstrap
+	12,  // 8: hexr.fsm.v1.Access.get:type_name -> hexr.fsm.v1.Get
+	13,  // 9: hexr.fsm.v1.Access.put:type_name -> hexr.fsm.v1.Put
+	14,  // 10: hexr.fsm.v1.Access.list:type_name -> hexr.fsm.v1.List
+	15,  // 11: hexr.fsm.v1.Access.delete:type_name -> hexr.fsm.v1.Delete
+	16,  // 12: hexr.fsm.v1.Access.undelete:type_name -> hexr.fsm.v1.Undelete
+	17,  // 13: hexr.fsm.v1.Access.delete_version:type_name -> hexr.fsm.v1.OneVersion
+	17,  // 14: hexr.fsm.v1.Access.undelete_version:type_name -> hexr.fsm.v1.OneVersion
+	18,  // 15: hexr.fsm.v1.Access.destroy:type_name -> hexr.fsm.v1.Destroy
+	19,  // 16: hexr.fsm.v1.Access.describe:type_name -> hexr.fsm.v1.Describe
+	20,  // 17: hexr.fsm.v1.Access.versions:type_name -> hexr.fsm.v1.Versions
+	21,  // 18: hexr.fsm.v1.Access.audit_query:type_name -> hexr.fsm.v1.AuditQuery
+	22,  // 19: hexr.fsm.v1.Access.audit_tail:type_name -> hexr.fsm.v1.AuditTail
+	23,  // 20: hexr.fsm.v1.Access.audit_verify:type_name -> hexr.fsm.v1.AuditVerify
+	24,  // 21: hexr.fsm.v1.Access.token_create:type_name -> hexr.fsm.v1.TokenCreate
+	25,  // 22: hexr.fsm.v1.Access.token_list:type_name -> hexr.fsm.v1.TokenList
+	26,  // 23: hexr.fsm.v1.Access.token_revoke:type_name -> hexr.fsm.v1.TokenRevoke
+	27,  // 24: hexr.fsm.v1.Access.join:type_name -> hexr.fsm.v1.Join
+	28,  // 25: hexr.fsm.v1.Access.key_release:type_name -> hexr.fsm.v1.KeyRelease
+	29,  // 26: hexr.fsm.v1.Access.member_promote:type_name -> hexr.fsm.v1.MemberPromote
+	30,  // 27: hexr.fsm.v1.Access.member_remove:type_name -> hexr.fsm.v1.MemberRemove
+	31,  // 28: hexr.fsm.v1.Access.member_transfer:type_name -> hexr.fsm.v1.MemberTransfer
+	32,  // 29: hexr.fsm.v1.Access.member_leave:type_name -> hexr.fsm.v1.MemberLeave
+	33,  // 30: hexr.fsm.v1.Access.member_announce:type_name -> hexr.fsm.v1.MemberAnnounce
+	34,  // 31: hexr.fsm.v1.Access.settings_get:type_name -> hexr.fsm.v1.SettingsGet
+	35,  // 32: hexr.fsm.v1.Access.settings_set:type_name -> hexr.fsm.v1.SettingsSet
+	36,  // 33: hexr.fsm.v1.Access.block:type_name -> hexr.fsm.v1.Block
+	37,  // 34: hexr.fsm.v1.Access.unblock:type_name -> hexr.fsm.v1.Unblock
+	38,  // 35: hexr.fsm.v1.Access.block_list:type_name -> hexr.fsm.v1.BlockList
+	39,  // 36: hexr.fsm.v1.Access.sweep:type_name -> hexr.fsm.v1.Sweep
+	40,  // 37: hexr.fsm.v1.Access.index_scopes:type_name -> hexr.fsm.v1.IndexScopes
+	41,  // 38: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
+	42,  // 39: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
+	43,  // 40: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
+	44,  // 41: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
+	45,  // 42: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
+	46,  // 43: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
+	47,  // 44: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
+	48,  // 45: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
+	49,  // 46: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
+	50,  // 47: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
+	51,  // 48: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
+	52,  // 49: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
+	53,  // 50: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
+	54,  // 51: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
+	55,  // 52: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
+	56,  // 53: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
+	57,  // 54: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
+	58,  // 55: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
+	59,  // 56: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
+	60,  // 57: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
+	61,  // 58: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
+	62,  // 59: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
+	63,  // 60: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
+	64,  // 61: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
+	65,  // 62: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
+	66,  // 63: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
+	67,  // 64: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
+	68,  // 65: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
+	69,  // 66: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
+	70,  // 67: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
+	71,  // 68: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
+	72,  // 69: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
+	73,  // 70: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
+	74,  // 71: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
+	75,  // 72: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
+	76,  // 73: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
+	77,  // 74: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
+	78,  // 75: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
+	79,  // 76: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
+	80,  // 77: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
+	81,  // 78: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
+	82,  // 79: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
+	83,  // 80: hexr.fsm.v1.Access.set_limit:type_name -> hexr.fsm.v1.SetLimit
+	1,   // 81: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,   // 82: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	84,  // 83: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	85,  // 84: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	86,  // 85: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	87,  // 86: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	88,  // 87: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	89,  // 88: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	90,  // 89: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	91,  // 90: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	92,  // 91: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	93,  // 92: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	94,  // 93: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	95,  // 94: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	96,  // 95: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	97,  // 96: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	98,  // 97: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	99,  // 98: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,   // 99: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	100, // [100:100] is the sub-list for method output_type
+	100, // [100:100] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2935,6 +2980,8 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_List)(nil),
 		(*Access_Delete)(nil),
 		(*Access_Undelete)(nil),
+		(*Access_DeleteVersion)(nil),
+		(*Access_UndeleteVersion)(nil),
 		(*Access_Destroy)(nil),
 		(*Access_Describe)(nil),
 		(*Access_Versions)(nil),

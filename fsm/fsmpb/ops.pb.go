@@ -285,6 +285,7 @@ type Put struct {
 	Sealed          []byte                 `protobuf:"bytes,3,opt,name=sealed,proto3" json:"sealed,omitempty"`                                                 // seal.Keyring.SealValue of the entry node
 	Size            uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`                                                    // bytes of the plaintext
 	ExpectedVersion *uint64                `protobuf:"varint,5,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"` // 0: no live version
+	VaultCas        bool                   `protobuf:"varint,60,opt,name=vault_cas,json=vaultCas,proto3" json:"vault_cas,omitempty"`                           // expected_version must name the current version even if that is deleted or destroyed
 	Labels          map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Rotation        *int64                 `protobuf:"varint,20,opt,name=rotation,proto3,oneof" json:"rotation,omitempty"`               // nanoseconds between rotations; 0: no schedule; unset: as it was
 	Binding         *Binding               `protobuf:"bytes,21,opt,name=binding,proto3" json:"binding,omitempty"`                        // unset: as it was; without targets: the value is a plain one
@@ -362,6 +363,13 @@ func (x *Put) GetExpectedVersion() uint64 {
 		return *x.ExpectedVersion
 	}
 	return 0
+}
+
+func (x *Put) GetVaultCas() bool {
+	if x != nil {
+		return x.VaultCas
+	}
+	return false
 }
 
 func (x *Put) GetLabels() map[string]string {
@@ -1296,6 +1304,66 @@ func (x *Undelete) GetScope() string {
 	return ""
 }
 
+type OneVersion struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // 0: the current one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OneVersion) Reset() {
+	*x = OneVersion{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OneVersion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OneVersion) ProtoMessage() {}
+
+func (x *OneVersion) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OneVersion.ProtoReflect.Descriptor instead.
+func (*OneVersion) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *OneVersion) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *OneVersion) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *OneVersion) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 // Destroy makes one version (or with 0 all, and the record) unreadable for good.
 type Destroy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1309,7 +1377,7 @@ type Destroy struct {
 
 func (x *Destroy) Reset() {
 	*x = Destroy{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1389,7 @@ func (x *Destroy) String() string {
 func (*Destroy) ProtoMessage() {}
 
 func (x *Destroy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1402,7 @@ func (x *Destroy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destroy.ProtoReflect.Descriptor instead.
 func (*Destroy) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Destroy) GetPath() string {
@@ -1375,7 +1443,7 @@ type Describe struct {
 
 func (x *Describe) Reset() {
 	*x = Describe{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1455,7 @@ func (x *Describe) String() string {
 func (*Describe) ProtoMessage() {}
 
 func (x *Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1468,7 @@ func (x *Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Describe.ProtoReflect.Descriptor instead.
 func (*Describe) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Describe) GetPath() string {
@@ -1427,7 +1495,7 @@ type Versions struct {
 
 func (x *Versions) Reset() {
 	*x = Versions{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1507,7 @@ func (x *Versions) String() string {
 func (*Versions) ProtoMessage() {}
 
 func (x *Versions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1520,7 @@ func (x *Versions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Versions.ProtoReflect.Descriptor instead.
 func (*Versions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Versions) GetPath() string {
@@ -1479,7 +1547,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1491,7 +1559,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1504,7 +1572,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AuditQuery) GetCaller() string {
@@ -1530,7 +1598,7 @@ type AuditTail struct {
 
 func (x *AuditTail) Reset() {
 	*x = AuditTail{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1610,7 @@ func (x *AuditTail) String() string {
 func (*AuditTail) ProtoMessage() {}
 
 func (x *AuditTail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1623,7 @@ func (x *AuditTail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTail.ProtoReflect.Descriptor instead.
 func (*AuditTail) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AuditTail) GetCaller() string {
@@ -1573,7 +1641,7 @@ type AuditVerify struct {
 
 func (x *AuditVerify) Reset() {
 	*x = AuditVerify{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1585,7 +1653,7 @@ func (x *AuditVerify) String() string {
 func (*AuditVerify) ProtoMessage() {}
 
 func (x *AuditVerify) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1598,7 +1666,7 @@ func (x *AuditVerify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditVerify.ProtoReflect.Descriptor instead.
 func (*AuditVerify) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
 }
 
 // AuditArchived says that an archive has all audit rows before this one.
@@ -1611,7 +1679,7 @@ type AuditArchived struct {
 
 func (x *AuditArchived) Reset() {
 	*x = AuditArchived{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +1691,7 @@ func (x *AuditArchived) String() string {
 func (*AuditArchived) ProtoMessage() {}
 
 func (x *AuditArchived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +1704,7 @@ func (x *AuditArchived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditArchived.ProtoReflect.Descriptor instead.
 func (*AuditArchived) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AuditArchived) GetRows() uint64 {
@@ -1657,7 +1725,7 @@ type AuditWitnessed struct {
 
 func (x *AuditWitnessed) Reset() {
 	*x = AuditWitnessed{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1737,7 @@ func (x *AuditWitnessed) String() string {
 func (*AuditWitnessed) ProtoMessage() {}
 
 func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1750,7 @@ func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditWitnessed.ProtoReflect.Descriptor instead.
 func (*AuditWitnessed) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AuditWitnessed) GetCheckpoint() []byte {
@@ -1710,7 +1778,7 @@ type AuditRemove struct {
 
 func (x *AuditRemove) Reset() {
 	*x = AuditRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1790,7 @@ func (x *AuditRemove) String() string {
 func (*AuditRemove) ProtoMessage() {}
 
 func (x *AuditRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1803,7 @@ func (x *AuditRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRemove.ProtoReflect.Descriptor instead.
 func (*AuditRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AuditRemove) GetRows() uint64 {
@@ -1764,7 +1832,7 @@ type TokenCreate struct {
 
 func (x *TokenCreate) Reset() {
 	*x = TokenCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1844,7 @@ func (x *TokenCreate) String() string {
 func (*TokenCreate) ProtoMessage() {}
 
 func (x *TokenCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1857,7 @@ func (x *TokenCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenCreate.ProtoReflect.Descriptor instead.
 func (*TokenCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TokenCreate) GetHash() []byte {
@@ -1828,7 +1896,7 @@ type TokenList struct {
 
 func (x *TokenList) Reset() {
 	*x = TokenList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1908,7 @@ func (x *TokenList) String() string {
 func (*TokenList) ProtoMessage() {}
 
 func (x *TokenList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1921,7 @@ func (x *TokenList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenList.ProtoReflect.Descriptor instead.
 func (*TokenList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
 }
 
 type TokenRevoke struct {
@@ -1865,7 +1933,7 @@ type TokenRevoke struct {
 
 func (x *TokenRevoke) Reset() {
 	*x = TokenRevoke{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1945,7 @@ func (x *TokenRevoke) String() string {
 func (*TokenRevoke) ProtoMessage() {}
 
 func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1958,7 @@ func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRevoke.ProtoReflect.Descriptor instead.
 func (*TokenRevoke) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TokenRevoke) GetId() []byte {
@@ -1916,7 +1984,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +1996,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2009,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Join) GetAddress() string {
@@ -1986,7 +2054,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2066,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2079,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Recover) GetEpoch() *Epoch {
@@ -2051,7 +2119,7 @@ type BackupCreate struct {
 
 func (x *BackupCreate) Reset() {
 	*x = BackupCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2131,7 @@ func (x *BackupCreate) String() string {
 func (*BackupCreate) ProtoMessage() {}
 
 func (x *BackupCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2144,7 @@ func (x *BackupCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupCreate.ProtoReflect.Descriptor instead.
 func (*BackupCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
 }
 
 // BackupStored says that a backup is complete where it was put.
@@ -2089,7 +2157,7 @@ type BackupStored struct {
 
 func (x *BackupStored) Reset() {
 	*x = BackupStored{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2101,7 +2169,7 @@ func (x *BackupStored) String() string {
 func (*BackupStored) ProtoMessage() {}
 
 func (x *BackupStored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2114,7 +2182,7 @@ func (x *BackupStored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStored.ProtoReflect.Descriptor instead.
 func (*BackupStored) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *BackupStored) GetTime() int64 {
@@ -2137,7 +2205,7 @@ type KeyRelease struct {
 
 func (x *KeyRelease) Reset() {
 	*x = KeyRelease{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2149,7 +2217,7 @@ func (x *KeyRelease) String() string {
 func (*KeyRelease) ProtoMessage() {}
 
 func (x *KeyRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2162,7 +2230,7 @@ func (x *KeyRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRelease.ProtoReflect.Descriptor instead.
 func (*KeyRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeyRelease) GetKind() Key_Kind {
@@ -2197,7 +2265,7 @@ type KeyAdd struct {
 
 func (x *KeyAdd) Reset() {
 	*x = KeyAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2277,7 @@ func (x *KeyAdd) String() string {
 func (*KeyAdd) ProtoMessage() {}
 
 func (x *KeyAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2290,7 @@ func (x *KeyAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyAdd.ProtoReflect.Descriptor instead.
 func (*KeyAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeyAdd) GetKeys() []*NewKey {
@@ -2242,7 +2310,7 @@ type NewKey struct {
 
 func (x *NewKey) Reset() {
 	*x = NewKey{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2322,7 @@ func (x *NewKey) String() string {
 func (*NewKey) ProtoMessage() {}
 
 func (x *NewKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2335,7 @@ func (x *NewKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewKey.ProtoReflect.Descriptor instead.
 func (*NewKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *NewKey) GetKind() Key_Kind {
@@ -2295,7 +2363,7 @@ type KeyDurable struct {
 
 func (x *KeyDurable) Reset() {
 	*x = KeyDurable{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2375,7 @@ func (x *KeyDurable) String() string {
 func (*KeyDurable) ProtoMessage() {}
 
 func (x *KeyDurable) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2388,7 @@ func (x *KeyDurable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyDurable.ProtoReflect.Descriptor instead.
 func (*KeyDurable) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeyDurable) GetKeys() []*KeyReport {
@@ -2341,7 +2409,7 @@ type KeyReport struct {
 
 func (x *KeyReport) Reset() {
 	*x = KeyReport{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2353,7 +2421,7 @@ func (x *KeyReport) String() string {
 func (*KeyReport) ProtoMessage() {}
 
 func (x *KeyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2366,7 +2434,7 @@ func (x *KeyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyReport.ProtoReflect.Descriptor instead.
 func (*KeyReport) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyReport) GetKind() Key_Kind {
@@ -2402,7 +2470,7 @@ type KeyActivate struct {
 
 func (x *KeyActivate) Reset() {
 	*x = KeyActivate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2482,7 @@ func (x *KeyActivate) String() string {
 func (*KeyActivate) ProtoMessage() {}
 
 func (x *KeyActivate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2495,7 @@ func (x *KeyActivate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyActivate.ProtoReflect.Descriptor instead.
 func (*KeyActivate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KeyActivate) GetKind() Key_Kind {
@@ -2462,7 +2530,7 @@ type KeyRewrap struct {
 
 func (x *KeyRewrap) Reset() {
 	*x = KeyRewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2474,7 +2542,7 @@ func (x *KeyRewrap) String() string {
 func (*KeyRewrap) ProtoMessage() {}
 
 func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2487,7 +2555,7 @@ func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRewrap.ProtoReflect.Descriptor instead.
 func (*KeyRewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KeyRewrap) GetKeyId() uint32 {
@@ -2516,7 +2584,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2596,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2609,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Rewrap) GetRecord() []byte {
@@ -2583,7 +2651,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2595,7 +2663,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2608,7 +2676,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeyUse) GetKeyId() uint32 {
@@ -2633,7 +2701,7 @@ type KeysGet struct {
 
 func (x *KeysGet) Reset() {
 	*x = KeysGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2645,7 +2713,7 @@ func (x *KeysGet) String() string {
 func (*KeysGet) ProtoMessage() {}
 
 func (x *KeysGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2658,7 +2726,7 @@ func (x *KeysGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysGet.ProtoReflect.Descriptor instead.
 func (*KeysGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
 }
 
 // RecoveryCreate gives the cluster a recovery key.
@@ -2674,7 +2742,7 @@ type RecoveryCreate struct {
 
 func (x *RecoveryCreate) Reset() {
 	*x = RecoveryCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2754,7 @@ func (x *RecoveryCreate) String() string {
 func (*RecoveryCreate) ProtoMessage() {}
 
 func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2767,7 @@ func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryCreate.ProtoReflect.Descriptor instead.
 func (*RecoveryCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RecoveryCreate) GetPublicKey() []byte {
@@ -2740,7 +2808,7 @@ type AuditCheckpoint struct {
 
 func (x *AuditCheckpoint) Reset() {
 	*x = AuditCheckpoint{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2820,7 @@ func (x *AuditCheckpoint) String() string {
 func (*AuditCheckpoint) ProtoMessage() {}
 
 func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +2833,7 @@ func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditCheckpoint.ProtoReflect.Descriptor instead.
 func (*AuditCheckpoint) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AuditCheckpoint) GetProve() uint64 {
@@ -2784,7 +2852,7 @@ type MemberPromote struct {
 
 func (x *MemberPromote) Reset() {
 	*x = MemberPromote{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2864,7 @@ func (x *MemberPromote) String() string {
 func (*MemberPromote) ProtoMessage() {}
 
 func (x *MemberPromote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2877,7 @@ func (x *MemberPromote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberPromote.ProtoReflect.Descriptor instead.
 func (*MemberPromote) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MemberPromote) GetNodeId() string {
@@ -2832,7 +2900,7 @@ type MemberRemove struct {
 
 func (x *MemberRemove) Reset() {
 	*x = MemberRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +2912,7 @@ func (x *MemberRemove) String() string {
 func (*MemberRemove) ProtoMessage() {}
 
 func (x *MemberRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +2925,7 @@ func (x *MemberRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRemove.ProtoReflect.Descriptor instead.
 func (*MemberRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MemberRemove) GetNodeId() string {
@@ -2883,7 +2951,7 @@ type MemberTransfer struct {
 
 func (x *MemberTransfer) Reset() {
 	*x = MemberTransfer{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2895,7 +2963,7 @@ func (x *MemberTransfer) String() string {
 func (*MemberTransfer) ProtoMessage() {}
 
 func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2908,7 +2976,7 @@ func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberTransfer.ProtoReflect.Descriptor instead.
 func (*MemberTransfer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MemberTransfer) GetNodeId() string {
@@ -2928,7 +2996,7 @@ type MemberLeave struct {
 
 func (x *MemberLeave) Reset() {
 	*x = MemberLeave{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3008,7 @@ func (x *MemberLeave) String() string {
 func (*MemberLeave) ProtoMessage() {}
 
 func (x *MemberLeave) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3021,7 @@ func (x *MemberLeave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberLeave.ProtoReflect.Descriptor instead.
 func (*MemberLeave) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *MemberLeave) GetRemoved() uint64 {
@@ -2976,7 +3044,7 @@ type MemberAnnounce struct {
 
 func (x *MemberAnnounce) Reset() {
 	*x = MemberAnnounce{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3056,7 @@ func (x *MemberAnnounce) String() string {
 func (*MemberAnnounce) ProtoMessage() {}
 
 func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3069,7 @@ func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberAnnounce.ProtoReflect.Descriptor instead.
 func (*MemberAnnounce) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MemberAnnounce) GetAddress() string {
@@ -3040,7 +3108,7 @@ type SettingsGet struct {
 
 func (x *SettingsGet) Reset() {
 	*x = SettingsGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3120,7 @@ func (x *SettingsGet) String() string {
 func (*SettingsGet) ProtoMessage() {}
 
 func (x *SettingsGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3133,7 @@ func (x *SettingsGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsGet.ProtoReflect.Descriptor instead.
 func (*SettingsGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
 }
 
 type SettingsSet struct {
@@ -3078,7 +3146,7 @@ type SettingsSet struct {
 
 func (x *SettingsSet) Reset() {
 	*x = SettingsSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3090,7 +3158,7 @@ func (x *SettingsSet) String() string {
 func (*SettingsSet) ProtoMessage() {}
 
 func (x *SettingsSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3103,7 +3171,7 @@ func (x *SettingsSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsSet.ProtoReflect.Descriptor instead.
 func (*SettingsSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SettingsSet) GetName() string {
@@ -3132,7 +3200,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3212,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3225,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Block) GetSubject() string {
@@ -3183,7 +3251,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3195,7 +3263,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3208,7 +3276,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Unblock) GetSubject() string {
@@ -3226,7 +3294,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3306,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3319,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
 }
 
 // Sweep destroys up to limit things that time has ended.
@@ -3264,7 +3332,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3276,7 +3344,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3289,7 +3357,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Sweep) GetLimit() uint32 {
@@ -3310,7 +3378,7 @@ type IndexScopes struct {
 
 func (x *IndexScopes) Reset() {
 	*x = IndexScopes{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3390,7 @@ func (x *IndexScopes) String() string {
 func (*IndexScopes) ProtoMessage() {}
 
 func (x *IndexScopes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3403,7 @@ func (x *IndexScopes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexScopes.ProtoReflect.Descriptor instead.
 func (*IndexScopes) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *IndexScopes) GetScopes() []string {
@@ -3364,7 +3432,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3376,7 +3444,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3389,7 +3457,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -3424,7 +3492,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3504,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3517,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -3479,7 +3547,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3559,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3572,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -3543,7 +3611,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3623,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3636,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -3623,7 +3691,7 @@ type RotateStage struct {
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3703,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3716,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3721,7 +3789,7 @@ type RotateCommit struct {
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3801,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3814,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3796,7 +3864,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3808,7 +3876,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,7 +3889,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3856,7 +3924,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3868,7 +3936,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3881,7 +3949,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -3926,7 +3994,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3938,7 +4006,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3951,7 +4019,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RotationState) GetPath() string {
@@ -4039,37 +4107,38 @@ func (x *RotationState) GetDueAt() int64 {
 }
 
 type Secret struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	Sealed        []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`                        // only on a granted get or use
-	Digest        []byte                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`                        // SHA-256 of sealed
-	RequestId     []byte                 `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // of the put: part of the associated data
-	CreatedAt     int64                  `protobuf:"varint,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	Labels        map[string]string      `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	DeletedAt     int64                  `protobuf:"varint,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // describe of a deleted secret
-	ByProvisioner bool                   `protobuf:"varint,10,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
-	Size          uint64                 `protobuf:"varint,11,opt,name=size,proto3" json:"size,omitempty"`
-	Rotation      int64                  `protobuf:"varint,20,opt,name=rotation,proto3" json:"rotation,omitempty"` // nanoseconds between rotations; 0: no schedule
-	RotationDue   int64                  `protobuf:"varint,21,opt,name=rotation_due,json=rotationDue,proto3" json:"rotation_due,omitempty"`
-	Overdue       bool                   `protobuf:"varint,22,opt,name=overdue,proto3" json:"overdue,omitempty"`
-	Binding       *Binding               `protobuf:"bytes,23,opt,name=binding,proto3" json:"binding,omitempty"` // of a use: with the one target that decided
-	Role          *CloudRole             `protobuf:"bytes,24,opt,name=role,proto3" json:"role,omitempty"`
-	ExpiresAt     int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`       // this version is destroyed then; 0: it stays
-	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // list and describe: this version has no value any more
-	OnlyBinding   bool                   `protobuf:"varint,27,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // list and describe: all versions are gone, and the binding is left
-	Object        bool                   `protobuf:"varint,28,opt,name=object,proto3" json:"object,omitempty"`
-	ClientSecret  *Secret                `protobuf:"bytes,29,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // of a use: see Head.client_secret
-	Limit         *Limit                 `protobuf:"bytes,35,opt,name=limit,proto3" json:"limit,omitempty"`                                   // list, describe, and a use beyond the cap
-	Counts        *Counts                `protobuf:"bytes,36,opt,name=counts,proto3" json:"counts,omitempty"`                                 // describe, and a use beyond the cap
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Path           string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope          string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version        uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	Sealed         []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`                        // only on a granted get or use
+	Digest         []byte                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`                        // SHA-256 of sealed
+	RequestId      []byte                 `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // of the put: part of the associated data
+	CreatedAt      int64                  `protobuf:"varint,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	Labels         map[string]string      `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	DeletedAt      int64                  `protobuf:"varint,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`                 // describe of a deleted secret
+	VersionDeleted bool                   `protobuf:"varint,60,opt,name=version_deleted,json=versionDeleted,proto3" json:"version_deleted,omitempty"` // deleted_at is that of this version, and the record is not deleted
+	ByProvisioner  bool                   `protobuf:"varint,10,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
+	Size           uint64                 `protobuf:"varint,11,opt,name=size,proto3" json:"size,omitempty"`
+	Rotation       int64                  `protobuf:"varint,20,opt,name=rotation,proto3" json:"rotation,omitempty"` // nanoseconds between rotations; 0: no schedule
+	RotationDue    int64                  `protobuf:"varint,21,opt,name=rotation_due,json=rotationDue,proto3" json:"rotation_due,omitempty"`
+	Overdue        bool                   `protobuf:"varint,22,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	Binding        *Binding               `protobuf:"bytes,23,opt,name=binding,proto3" json:"binding,omitempty"` // of a use: with the one target that decided
+	Role           *CloudRole             `protobuf:"bytes,24,opt,name=role,proto3" json:"role,omitempty"`
+	ExpiresAt      int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`       // this version is destroyed then; 0: it stays
+	Destroyed      bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // list and describe: this version has no value any more
+	OnlyBinding    bool                   `protobuf:"varint,27,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // list and describe: all versions are gone, and the binding is left
+	Object         bool                   `protobuf:"varint,28,opt,name=object,proto3" json:"object,omitempty"`
+	ClientSecret   *Secret                `protobuf:"bytes,29,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // of a use: see Head.client_secret
+	Limit          *Limit                 `protobuf:"bytes,35,opt,name=limit,proto3" json:"limit,omitempty"`                                   // list, describe, and a use beyond the cap
+	Counts         *Counts                `protobuf:"bytes,36,opt,name=counts,proto3" json:"counts,omitempty"`                                 // describe, and a use beyond the cap
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4150,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4163,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Secret) GetPath() string {
@@ -4158,6 +4227,13 @@ func (x *Secret) GetDeletedAt() int64 {
 		return x.DeletedAt
 	}
 	return 0
+}
+
+func (x *Secret) GetVersionDeleted() bool {
+	if x != nil {
+		return x.VersionDeleted
+	}
+	return false
 }
 
 func (x *Secret) GetByProvisioner() bool {
@@ -4274,7 +4350,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4362,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4375,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Receipt) GetEpoch() string {
@@ -4367,7 +4443,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4455,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4468,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -4461,7 +4537,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4473,7 +4549,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4486,7 +4562,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Written) GetPath() string {
@@ -4563,7 +4639,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4575,7 +4651,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4588,7 +4664,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *VersionList) GetPath() string {
@@ -4618,6 +4694,7 @@ type VersionInfo struct {
 	CreatedAt     int64                  `protobuf:"varint,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Size          uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	DeletedAt     int64                  `protobuf:"varint,60,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // see VersionMeta
 	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
 	Pending       bool                   `protobuf:"varint,20,opt,name=pending,proto3" json:"pending,omitempty"` // of a rotation: not current yet
 	Current       bool                   `protobuf:"varint,21,opt,name=current,proto3" json:"current,omitempty"`
@@ -4628,7 +4705,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4640,7 +4717,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4653,7 +4730,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -4682,6 +4759,13 @@ func (x *VersionInfo) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *VersionInfo) GetDeletedAt() int64 {
+	if x != nil {
+		return x.DeletedAt
+	}
+	return 0
 }
 
 func (x *VersionInfo) GetDestroyed() bool {
@@ -4721,7 +4805,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4733,7 +4817,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4746,7 +4830,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4767,7 +4851,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4779,7 +4863,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4792,7 +4876,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4825,7 +4909,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +4921,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +4934,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4870,7 +4954,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4882,7 +4966,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4895,7 +4979,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4922,7 +5006,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4934,7 +5018,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4947,7 +5031,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4973,7 +5057,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4985,7 +5069,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4998,7 +5082,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Swept) GetMore() bool {
@@ -5018,7 +5102,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5030,7 +5114,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5043,7 +5127,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -5062,7 +5146,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5074,7 +5158,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5087,7 +5171,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -5105,7 +5189,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5117,7 +5201,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5130,7 +5214,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{81}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -5144,7 +5228,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5240,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5253,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -5205,13 +5289,14 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x03Get\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xdc\x04\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xf9\x04\n" +
 	"\x03Put\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
 	"\x06sealed\x18\x03 \x01(\fR\x06sealed\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12.\n" +
-	"\x10expected_version\x18\x05 \x01(\x04H\x00R\x0fexpectedVersion\x88\x01\x01\x124\n" +
+	"\x10expected_version\x18\x05 \x01(\x04H\x00R\x0fexpectedVersion\x88\x01\x01\x12\x1b\n" +
+	"\tvault_cas\x18< \x01(\bR\bvaultCas\x124\n" +
 	"\x06labels\x18\x06 \x03(\v2\x1c.hexr.fsm.v1.Put.LabelsEntryR\x06labels\x12\x1f\n" +
 	"\brotation\x18\x14 \x01(\x03H\x01R\brotation\x88\x01\x01\x12.\n" +
 	"\abinding\x18\x15 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1e\n" +
@@ -5300,7 +5385,12 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\"4\n" +
 	"\bUndelete\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"p\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"P\n" +
+	"\n" +
+	"OneVersion\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"p\n" +
 	"\aDestroy\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -5497,7 +5587,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06due_at\x18\f \x01(\x03R\x05dueAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc6\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x06\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -5510,7 +5600,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"created_at\x18\a \x01(\x03R\tcreatedAt\x127\n" +
 	"\x06labels\x18\b \x03(\v2\x1f.hexr.fsm.v1.Secret.LabelsEntryR\x06labels\x12\x1d\n" +
 	"\n" +
-	"deleted_at\x18\t \x01(\x03R\tdeletedAt\x12%\n" +
+	"deleted_at\x18\t \x01(\x03R\tdeletedAt\x12'\n" +
+	"\x0fversion_deleted\x18< \x01(\bR\x0eversionDeleted\x12%\n" +
 	"\x0eby_provisioner\x18\n" +
 	" \x01(\bR\rbyProvisioner\x12\x12\n" +
 	"\x04size\x18\v \x01(\x04R\x04size\x12\x1a\n" +
@@ -5565,13 +5656,15 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\vVersionList\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x124\n" +
-	"\bversions\x18\x03 \x03(\v2\x18.hexr.fsm.v1.VersionInfoR\bversions\"\xe5\x01\n" +
+	"\bversions\x18\x03 \x03(\v2\x18.hexr.fsm.v1.VersionInfoR\bversions\"\x84\x02\n" +
 	"\vVersionInfo\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x02 \x01(\x03R\tcreatedAt\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x1c\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x1d\n" +
+	"\n" +
+	"deleted_at\x18< \x01(\x03R\tdeletedAt\x12\x1c\n" +
 	"\tdestroyed\x18\x05 \x01(\bR\tdestroyed\x12\x18\n" +
 	"\apending\x18\x14 \x01(\bR\apending\x12\x18\n" +
 	"\acurrent\x18\x15 \x01(\bR\acurrent\x12\x1d\n" +
@@ -5623,7 +5716,7 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(Form)(0),               // 0: hexr.fsm.v1.Form
 	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
@@ -5643,130 +5736,131 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*List)(nil),            // 15: hexr.fsm.v1.List
 	(*Delete)(nil),          // 16: hexr.fsm.v1.Delete
 	(*Undelete)(nil),        // 17: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 18: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 19: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 20: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 21: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 22: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 23: hexr.fsm.v1.AuditVerify
-	(*AuditArchived)(nil),   // 24: hexr.fsm.v1.AuditArchived
-	(*AuditWitnessed)(nil),  // 25: hexr.fsm.v1.AuditWitnessed
-	(*AuditRemove)(nil),     // 26: hexr.fsm.v1.AuditRemove
-	(*TokenCreate)(nil),     // 27: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 28: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 29: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 30: hexr.fsm.v1.Join
-	(*Recover)(nil),         // 31: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 32: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 33: hexr.fsm.v1.BackupStored
-	(*KeyRelease)(nil),      // 34: hexr.fsm.v1.KeyRelease
-	(*KeyAdd)(nil),          // 35: hexr.fsm.v1.KeyAdd
-	(*NewKey)(nil),          // 36: hexr.fsm.v1.NewKey
-	(*KeyDurable)(nil),      // 37: hexr.fsm.v1.KeyDurable
-	(*KeyReport)(nil),       // 38: hexr.fsm.v1.KeyReport
-	(*KeyActivate)(nil),     // 39: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 40: hexr.fsm.v1.KeyRewrap
-	(*Rewrap)(nil),          // 41: hexr.fsm.v1.Rewrap
-	(*KeyUse)(nil),          // 42: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 43: hexr.fsm.v1.KeysGet
-	(*RecoveryCreate)(nil),  // 44: hexr.fsm.v1.RecoveryCreate
-	(*AuditCheckpoint)(nil), // 45: hexr.fsm.v1.AuditCheckpoint
-	(*MemberPromote)(nil),   // 46: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 47: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 48: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 49: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 50: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 51: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 52: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 53: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 54: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 55: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 56: hexr.fsm.v1.Sweep
-	(*IndexScopes)(nil),     // 57: hexr.fsm.v1.IndexScopes
-	(*WrongClass)(nil),      // 58: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 59: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 60: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 61: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 62: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 63: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 64: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 65: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 66: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 67: hexr.fsm.v1.Secret
-	(*Receipt)(nil),         // 68: hexr.fsm.v1.Receipt
-	(*TokenGrant)(nil),      // 69: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 70: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 71: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 72: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 73: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 74: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 75: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 76: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 77: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 78: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 79: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 80: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 81: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 82: hexr.fsm.v1.IdentityRefused
-	nil,                     // 83: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 84: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 85: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 86: hexr.fsm.v1.Secret.LabelsEntry
-	nil,                     // 87: hexr.fsm.v1.Written.LabelsEntry
-	(*Member)(nil),          // 88: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 89: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 90: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 91: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 92: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 93: hexr.fsm.v1.Key.Kind
-	(*Limit)(nil),           // 94: hexr.fsm.v1.Limit
-	(*Counts)(nil),          // 95: hexr.fsm.v1.Counts
-	(*Target)(nil),          // 96: hexr.fsm.v1.Target
-	(*Token)(nil),           // 97: hexr.fsm.v1.Token
-	(*Key)(nil),             // 98: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 99: hexr.fsm.v1.KeyUses
-	(*Revocation)(nil),      // 100: hexr.fsm.v1.Revocation
-	(*IdentityRule)(nil),    // 101: hexr.fsm.v1.IdentityRule
+	(*OneVersion)(nil),      // 18: hexr.fsm.v1.OneVersion
+	(*Destroy)(nil),         // 19: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 20: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 21: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 22: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 23: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 24: hexr.fsm.v1.AuditVerify
+	(*AuditArchived)(nil),   // 25: hexr.fsm.v1.AuditArchived
+	(*AuditWitnessed)(nil),  // 26: hexr.fsm.v1.AuditWitnessed
+	(*AuditRemove)(nil),     // 27: hexr.fsm.v1.AuditRemove
+	(*TokenCreate)(nil),     // 28: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 29: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 30: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 31: hexr.fsm.v1.Join
+	(*Recover)(nil),         // 32: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 33: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 34: hexr.fsm.v1.BackupStored
+	(*KeyRelease)(nil),      // 35: hexr.fsm.v1.KeyRelease
+	(*KeyAdd)(nil),          // 36: hexr.fsm.v1.KeyAdd
+	(*NewKey)(nil),          // 37: hexr.fsm.v1.NewKey
+	(*KeyDurable)(nil),      // 38: hexr.fsm.v1.KeyDurable
+	(*KeyReport)(nil),       // 39: hexr.fsm.v1.KeyReport
+	(*KeyActivate)(nil),     // 40: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 41: hexr.fsm.v1.KeyRewrap
+	(*Rewrap)(nil),          // 42: hexr.fsm.v1.Rewrap
+	(*KeyUse)(nil),          // 43: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 44: hexr.fsm.v1.KeysGet
+	(*RecoveryCreate)(nil),  // 45: hexr.fsm.v1.RecoveryCreate
+	(*AuditCheckpoint)(nil), // 46: hexr.fsm.v1.AuditCheckpoint
+	(*MemberPromote)(nil),   // 47: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 48: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 49: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 50: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 51: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 52: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 53: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 54: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 55: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 56: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 57: hexr.fsm.v1.Sweep
+	(*IndexScopes)(nil),     // 58: hexr.fsm.v1.IndexScopes
+	(*WrongClass)(nil),      // 59: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 60: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 61: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 62: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 63: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 64: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 65: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 66: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 67: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 68: hexr.fsm.v1.Secret
+	(*Receipt)(nil),         // 69: hexr.fsm.v1.Receipt
+	(*TokenGrant)(nil),      // 70: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 71: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 72: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 73: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 74: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 75: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 76: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 77: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 78: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 79: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 80: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 81: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 82: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 83: hexr.fsm.v1.IdentityRefused
+	nil,                     // 84: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 85: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 86: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 87: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 88: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 89: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 90: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 91: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 92: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 93: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 94: hexr.fsm.v1.Key.Kind
+	(*Limit)(nil),           // 95: hexr.fsm.v1.Limit
+	(*Counts)(nil),          // 96: hexr.fsm.v1.Counts
+	(*Target)(nil),          // 97: hexr.fsm.v1.Target
+	(*Token)(nil),           // 98: hexr.fsm.v1.Token
+	(*Key)(nil),             // 99: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 100: hexr.fsm.v1.KeyUses
+	(*Revocation)(nil),      // 101: hexr.fsm.v1.Revocation
+	(*IdentityRule)(nil),    // 102: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	88,  // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
-	38,  // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
-	27,  // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	83,  // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	89,  // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	90,  // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	91,  // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	89,  // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	39,  // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
+	28,  // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
+	84,  // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	90,  // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	91,  // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	92,  // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
 	0,   // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
-	89,  // 8: hexr.fsm.v1.SetLimit.presets:type_name -> hexr.fsm.v1.Binding
-	92,  // 9: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	88,  // 10: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	93,  // 11: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	36,  // 12: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	93,  // 13: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	38,  // 14: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	93,  // 15: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	93,  // 16: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	41,  // 17: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	84,  // 18: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	90,  // 8: hexr.fsm.v1.SetLimit.presets:type_name -> hexr.fsm.v1.Binding
+	93,  // 9: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	89,  // 10: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	94,  // 11: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	37,  // 12: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	94,  // 13: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	39,  // 14: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	94,  // 15: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	94,  // 16: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	42,  // 17: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	85,  // 18: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
 	0,   // 19: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
-	85,  // 20: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	86,  // 21: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	89,  // 22: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	90,  // 23: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	67,  // 24: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
-	94,  // 25: hexr.fsm.v1.Secret.limit:type_name -> hexr.fsm.v1.Limit
-	95,  // 26: hexr.fsm.v1.Secret.counts:type_name -> hexr.fsm.v1.Counts
-	90,  // 27: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	96,  // 28: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	89,  // 29: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	87,  // 30: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
-	94,  // 31: hexr.fsm.v1.Written.limit:type_name -> hexr.fsm.v1.Limit
-	72,  // 32: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	97,  // 33: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	98,  // 34: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	99,  // 35: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	100, // 36: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
-	101, // 37: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	86,  // 20: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	87,  // 21: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	90,  // 22: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	91,  // 23: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	68,  // 24: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
+	95,  // 25: hexr.fsm.v1.Secret.limit:type_name -> hexr.fsm.v1.Limit
+	96,  // 26: hexr.fsm.v1.Secret.counts:type_name -> hexr.fsm.v1.Counts
+	91,  // 27: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	97,  // 28: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	90,  // 29: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	88,  // 30: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	95,  // 31: hexr.fsm.v1.Written.limit:type_name -> hexr.fsm.v1.Limit
+	73,  // 32: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	98,  // 33: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	99,  // 34: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	100, // 35: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	101, // 36: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
+	102, // 37: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
 	38,  // [38:38] is the sub-list for method output_type
 	38,  // [38:38] is the sub-list for method input_type
 	38,  // [38:38] is the sub-list for extension type_name
@@ -5783,15 +5877,15 @@ func file_fsm_fsmpb_ops_proto_init() {
 	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_ops_proto_msgTypes[12].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[44].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[62].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[45].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[63].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   87,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

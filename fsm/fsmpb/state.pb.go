@@ -2331,6 +2331,7 @@ type VersionMeta struct {
 	BindingDigest []byte                 `protobuf:"bytes,13,opt,name=binding_digest,json=bindingDigest,proto3" json:"binding_digest,omitempty"`       // of the binding that it had while it was current; empty: none, or unknown
 	PutExpiresAt  *int64                 `protobuf:"varint,14,opt,name=put_expires_at,json=putExpiresAt,proto3,oneof" json:"put_expires_at,omitempty"` // expires_at before a rotation's grace period shortened it
 	Withdrawn     bool                   `protobuf:"varint,15,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                                   // a caller destroyed it, which unlike a rotation ends its running uses
+	DeletedAt     int64                  `protobuf:"varint,60,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`                  // by Vault's API, which can undelete it for as long as it is kept; 0: it is not deleted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2468,6 +2469,13 @@ func (x *VersionMeta) GetWithdrawn() bool {
 		return x.Withdrawn
 	}
 	return false
+}
+
+func (x *VersionMeta) GetDeletedAt() int64 {
+	if x != nil {
+		return x.DeletedAt
+	}
+	return 0
 }
 
 type Labels struct {
@@ -3831,7 +3839,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
 	"\x04base\x18\x05 \x01(\x04R\x04base\x12%\n" +
 	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\x12\x14\n" +
-	"\x05grace\x18\a \x01(\x03R\x05grace\"\xfa\x03\n" +
+	"\x05grace\x18\a \x01(\x03R\x05grace\"\x99\x04\n" +
 	"\vVersionMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
@@ -3850,7 +3858,9 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06object\x18\f \x01(\bR\x06object\x12%\n" +
 	"\x0ebinding_digest\x18\r \x01(\fR\rbindingDigest\x12)\n" +
 	"\x0eput_expires_at\x18\x0e \x01(\x03H\x00R\fputExpiresAt\x88\x01\x01\x12\x1c\n" +
-	"\twithdrawn\x18\x0f \x01(\bR\twithdrawnB\x11\n" +
+	"\twithdrawn\x18\x0f \x01(\bR\twithdrawn\x12\x1d\n" +
+	"\n" +
+	"deleted_at\x18< \x01(\x03R\tdeletedAtB\x11\n" +
 	"\x0f_put_expires_at\"|\n" +
 	"\x06Labels\x127\n" +
 	"\x06labels\x18\x01 \x03(\v2\x1f.hexr.fsm.v1.Labels.LabelsEntryR\x06labels\x1a9\n" +

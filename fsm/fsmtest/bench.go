@@ -95,6 +95,7 @@ func (b *Bench) Access(caller string, a *fsmpb.Access) *fsmpb.Access {
 func hasRequest(a *fsmpb.Access) bool {
 	switch a.GetOp().(type) {
 	case *fsmpb.Access_Put, *fsmpb.Access_Delete, *fsmpb.Access_Undelete, *fsmpb.Access_Destroy, *fsmpb.Access_RotateBegin,
+		*fsmpb.Access_DeleteVersion, *fsmpb.Access_UndeleteVersion,
 		*fsmpb.Access_RotateStage, *fsmpb.Access_RotateCommit, *fsmpb.Access_RotateAbort, *fsmpb.Access_RotateSchedule,
 		*fsmpb.Access_SettingsSet, *fsmpb.Access_Block, *fsmpb.Access_Unblock, *fsmpb.Access_TokenRevoke, *fsmpb.Access_MemberRemove,
 		*fsmpb.Access_KeyAdd, *fsmpb.Access_RequestSecret, *fsmpb.Access_DenyRequest, *fsmpb.Access_RenewBegin, *fsmpb.Access_RenewCommit,

@@ -1472,28 +1472,29 @@ func (x *ListResponse) GetFolders() []string {
 
 // SecretInfo is metadata; it never holds a value.
 type SecretInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	Metadata      map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"` // of the latest version
-	DeletedAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // unset: live
-	Size          uint64                 `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`
-	ByProvisioner bool                   `protobuf:"varint,8,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
-	Rotation      *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
-	RotationDueAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
-	Overdue       bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
-	Binding       *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
-	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
-	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
-	OnlyBinding   bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
-	Object        bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
-	Limit         *Limit                 `protobuf:"bytes,25,opt,name=limit,proto3" json:"limit,omitempty"`                                 // unset: none
-	Usage         *LimitUsage            `protobuf:"bytes,26,opt,name=usage,proto3" json:"usage,omitempty"`                                 // only from Describe, and only if the limit has a cap
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Path           string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope          string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version        uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	Metadata       map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	CreatedAt      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`                  // of the latest version
+	DeletedAt      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`                  // unset: live
+	VersionDeleted bool                   `protobuf:"varint,60,opt,name=version_deleted,json=versionDeleted,proto3" json:"version_deleted,omitempty"` // deleted_at applies only to the current version, which Vault's API deleted and can undelete
+	Size           uint64                 `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`
+	ByProvisioner  bool                   `protobuf:"varint,8,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
+	Rotation       *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
+	RotationDueAt  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
+	Overdue        bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	Binding        *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
+	Role           *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
+	ExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
+	Destroyed      bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
+	OnlyBinding    bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
+	Object         bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
+	Limit          *Limit                 `protobuf:"bytes,25,opt,name=limit,proto3" json:"limit,omitempty"`                                 // unset: none
+	Usage          *LimitUsage            `protobuf:"bytes,26,opt,name=usage,proto3" json:"usage,omitempty"`                                 // only from Describe, and only if the limit has a cap
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SecretInfo) Reset() {
@@ -1566,6 +1567,13 @@ func (x *SecretInfo) GetDeletedAt() *timestamppb.Timestamp {
 		return x.DeletedAt
 	}
 	return nil
+}
+
+func (x *SecretInfo) GetVersionDeleted() bool {
+	if x != nil {
+		return x.VersionDeleted
+	}
+	return false
 }
 
 func (x *SecretInfo) GetSize() uint64 {
@@ -2441,7 +2449,8 @@ type VersionInfo struct {
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Size          uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`                     // by itself, or with the whole secret
+	DeletedAt     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // when Vault's API deleted this version by itself
 	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
 	Current       bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"`                     // what a get without a version reads
 	Pending       bool                   `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`                     // of a rotation that is under way
@@ -2506,6 +2515,13 @@ func (x *VersionInfo) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *VersionInfo) GetDeletedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DeletedAt
+	}
+	return nil
 }
 
 func (x *VersionInfo) GetDestroyed() bool {
@@ -5290,7 +5306,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
-	"\afolders\x18\x03 \x03(\tR\afolders\"\xcb\x06\n" +
+	"\afolders\x18\x03 \x03(\tR\afolders\"\xf4\x06\n" +
 	"\n" +
 	"SecretInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
@@ -5300,7 +5316,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x129\n" +
 	"\n" +
-	"deleted_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12\x12\n" +
+	"deleted_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12'\n" +
+	"\x0fversion_deleted\x18< \x01(\bR\x0eversionDeleted\x12\x12\n" +
 	"\x04size\x18\a \x01(\x04R\x04size\x12%\n" +
 	"\x0eby_provisioner\x18\b \x01(\bR\rbyProvisioner\x125\n" +
 	"\brotation\x18\t \x01(\v2\x19.google.protobuf.DurationR\brotation\x12B\n" +
@@ -5391,13 +5408,15 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x10VersionsResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x120\n" +
-	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\x9d\x02\n" +
+	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\xd8\x02\n" +
 	"\vVersionInfo\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x129\n" +
 	"\n" +
 	"created_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x1c\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\x129\n" +
+	"\n" +
+	"deleted_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12\x1c\n" +
 	"\tdestroyed\x18\x05 \x01(\bR\tdestroyed\x12\x18\n" +
 	"\acurrent\x18\x06 \x01(\bR\acurrent\x12\x18\n" +
 	"\apending\x18\a \x01(\bR\apending\x129\n" +
@@ -5872,93 +5891,94 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	18, // 32: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
 	31, // 33: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
 	78, // 34: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	78, // 35: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	78, // 36: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	2,  // 37: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	78, // 38: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	77, // 39: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	77, // 40: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	78, // 41: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	74, // 42: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	75, // 43: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	78, // 44: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	77, // 45: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	77, // 46: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	78, // 47: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 48: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 49: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 50: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	50, // 51: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	78, // 52: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	6,  // 53: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	78, // 54: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
-	76, // 55: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
-	57, // 56: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
-	78, // 57: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 58: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 59: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	78, // 60: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	78, // 61: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	64, // 62: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 63: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 64: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 65: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 66: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 67: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 68: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 69: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 70: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	27, // 71: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	29, // 72: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	32, // 73: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	34, // 74: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	36, // 75: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	38, // 76: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	40, // 77: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	42, // 78: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	44, // 79: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	46, // 80: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	48, // 81: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	51, // 82: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	53, // 83: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	55, // 84: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	59, // 85: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
-	61, // 86: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	63, // 87: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	65, // 88: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	67, // 89: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 90: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 91: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 92: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 93: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 94: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 95: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 96: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 97: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	28, // 98: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	30, // 99: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	33, // 100: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	35, // 101: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	37, // 102: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	39, // 103: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	41, // 104: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	43, // 105: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	45, // 106: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	47, // 107: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	49, // 108: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	52, // 109: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	54, // 110: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	56, // 111: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	60, // 112: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
-	62, // 113: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	64, // 114: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	66, // 115: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	64, // 116: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	90, // [90:117] is the sub-list for method output_type
-	63, // [63:90] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	78, // 35: hexr.v1.VersionInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	78, // 36: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	78, // 37: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 38: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	78, // 39: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	77, // 40: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	77, // 41: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	78, // 42: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	74, // 43: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	75, // 44: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	78, // 45: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	77, // 46: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	77, // 47: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	78, // 48: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 49: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 50: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 51: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	50, // 52: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	78, // 53: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 54: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	78, // 55: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	76, // 56: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	57, // 57: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
+	78, // 58: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 59: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 60: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	78, // 61: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	78, // 62: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	64, // 63: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 64: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 65: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 66: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 67: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 68: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 69: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 70: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 71: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	27, // 72: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	29, // 73: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	32, // 74: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	34, // 75: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	36, // 76: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	38, // 77: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	40, // 78: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	42, // 79: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	44, // 80: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	46, // 81: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	48, // 82: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	51, // 83: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	53, // 84: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	55, // 85: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	59, // 86: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	61, // 87: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	63, // 88: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	65, // 89: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	67, // 90: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 91: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 92: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 93: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 94: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 95: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 96: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 97: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 98: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	28, // 99: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	30, // 100: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	33, // 101: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	35, // 102: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	37, // 103: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	39, // 104: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	41, // 105: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	43, // 106: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	45, // 107: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	47, // 108: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	49, // 109: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	52, // 110: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	54, // 111: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	56, // 112: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	60, // 113: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	62, // 114: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	64, // 115: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	66, // 116: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	64, // 117: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	91, // [91:118] is the sub-list for method output_type
+	64, // [64:91] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }

@@ -30,6 +30,7 @@ type answer struct {
 	Auth          any      `json:"auth"`
 
 	secret json.RawMessage // of a read: it replaces the null at data.data
+	status int             // 0: 200
 }
 
 // encode inserts the secret afterwards. The put has validated it, and encoding/json would double the cost of a read by doing so again.
@@ -43,14 +44,15 @@ func (a *answer) encode() (json.RawMessage, error) {
 	return slices.Concat(before, []byte(field), a.secret, after), nil
 }
 
-// Serve makes the request's calls, and returns the body to send. It returns nil if the answer is 204.
-func (r *Request) Serve(ctx context.Context) (json.RawMessage, error) {
+// Serve makes the request's calls, and returns the status and the body to send. A 204 has no body.
+func (r *Request) Serve(ctx context.Context) (status int, body json.RawMessage, err error) {
 	a, err := r.handle(r, ctx)
 	if a == nil || err != nil {
-		return nil, err
+		return http.StatusNoContent, nil, err
 	}
 	a.RequestID = r.node.RequestID()
-	return a.encode()
+	body, err = a.encode()
+	return cmp.Or(a.status, http.StatusOK), body, err
 }
 
 // ErrToken refuses a forged, expired or revoked token. Vault Agent logs in again when it sees this text.

@@ -1,9 +1,11 @@
 package vaultapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"net/http"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -19,8 +21,8 @@ const patchAttempts = 10
 
 var (
 	errNoData     = refusal.Invalid("no data provided: data must be a JSON object")
-	errCASDeleted = errConflict.With(errConflict.Message + ": in hexrd, cas must be 0 while the current version is deleted or destroyed. " +
-		"A write destroys deleted versions, so undelete first to keep them")
+	errCASDeleted = errConflict.With(errConflict.Message + ": cas must be 0 after `hexrd delete`, and after any delete or destroy below feature level 4. " +
+		"A write destroys the versions of such a deleted secret, so undelete first to keep them")
 	errUnpatchable = refusal.Invalid("the stored object has duplicate keys, invalid Unicode or more than 100 levels, so it cannot be patched: write all of it")
 	errContended   = refusal.New(codes.Unavailable, "CONTENDED", "other writes kept changing the secret, and the patch was not applied: retry it")
 )
@@ -35,8 +37,15 @@ func liveVersion(version uint64, created *timestamppb.Timestamp, labels map[stri
 	return versionMetadata{versionState{Created: timeText(created)}, version, labels}
 }
 
+func unreadableVersion(v *hexrv1.SecretInfo) versionMetadata {
+	return versionMetadata{stateOf(v), v.GetVersion(), v.GetMetadata()}
+}
+
 func (r *Request) read(ctx context.Context) (*answer, error) {
 	data, got, err := r.get(ctx, r.query.version)
+	if v := r.node.Unreadable(); v != nil {
+		return &answer{status: http.StatusNotFound, Data: object{"data": nil, "metadata": unreadableVersion(v)}}, nil
+	}
 	return &answer{secret: data, Data: object{"data": nil, "metadata": liveVersion(got.GetVersion(), got.GetCreatedAt(), got.GetMetadata())}}, err
 }
 
@@ -64,25 +73,32 @@ func (r *Request) write(ctx context.Context) (*answer, error) {
 		return nil, errNoData
 	}
 	cas := (*uint64)(r.body.Options.CAS)
-	written, err := r.put(ctx, r.mount.scope, r.body.data, cas)
+	written, err := r.put(ctx, r.node.Write, r.mount.scope, r.body.data, cas)
 	if !errors.Is(err, errConflict) {
 		return written, err
 	}
 	if cas != nil && *cas != 0 {
-		if info, _ := r.describe(ctx); info.GetDeletedAt() != nil || info.GetDestroyed() {
+		if info, _ := r.describe(ctx); info.GetVersion() == *cas && (info.GetDeletedAt() != nil || info.GetDestroyed()) {
 			return nil, errCASDeleted
 		}
 	}
 	return nil, errConflict
 }
 
-func (r *Request) put(ctx context.Context, scope string, data kvdata.Object, cas *uint64) (*answer, error) {
+// putter is Node.Write, or putIfLive.
+type putter func(context.Context, *hexrv1.PutRequest) (*hexrv1.PutResponse, error)
+
+// putIfLive is the native put, whose check-and-set fails if the expected version was deleted meanwhile.
+func (r *Request) putIfLive(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1.PutResponse, error) {
+	return call[*hexrv1.PutResponse](ctx, r.node, hexrv1.Vault_Put_FullMethodName, req)
+}
+
+func (r *Request) put(ctx context.Context, send putter, scope string, data kvdata.Object, cas *uint64) (*answer, error) {
 	value, isObject, err := data.Value()
 	if err != nil {
 		return nil, err
 	}
-	put, err := call[*hexrv1.PutResponse](ctx, r.node, hexrv1.Vault_Put_FullMethodName,
-		&hexrv1.PutRequest{Path: r.path, Scope: scope, Value: value, Object: isObject, ExpectedVersion: cas, KeepMetadata: true})
+	put, err := send(ctx, &hexrv1.PutRequest{Path: r.path, Scope: scope, Value: value, Object: isObject, ExpectedVersion: cas, KeepMetadata: true})
 	return &answer{Data: liveVersion(put.GetVersion(), put.GetCreatedAt(), put.GetMetadata())}, err
 }
 
@@ -93,11 +109,13 @@ func (r *Request) patch(ctx context.Context) (*answer, error) {
 	}
 	for range patchAttempts {
 		data, got, err := r.get(ctx, 0)
-		if err != nil {
+		switch cas, v := r.body.Options.CAS, r.node.Unreadable(); {
+		case err != nil && v == nil:
 			return nil, err
-		}
-		if cas := r.body.Options.CAS; cas != nil && uint64(*cas) != got.GetVersion() {
+		case cas != nil && uint64(*cas) != cmp.Or(got.GetVersion(), v.GetVersion()):
 			return nil, errConflict
+		case v != nil:
+			return &answer{status: http.StatusNotFound, Data: unreadableVersion(v)}, nil
 		}
 		if data, err = kvdata.Normalize(data); err != nil { // a native put stores an object as it is
 			return nil, errUnpatchable
@@ -106,7 +124,7 @@ func (r *Request) patch(ctx context.Context) (*answer, error) {
 		if err != nil {
 			return nil, err
 		}
-		if written, err := r.put(ctx, got.GetScope(), merged, &got.Version); !errors.Is(err, errConflict) {
+		if written, err := r.put(ctx, r.putIfLive, got.GetScope(), merged, &got.Version); !errors.Is(err, errConflict) {
 			return written, err
 		}
 	}

@@ -1,6 +1,7 @@
 package vaultapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -12,6 +13,10 @@ type versionState struct {
 	Created   string `json:"created_time"`
 	Deleted   string `json:"deletion_time"`
 	Destroyed bool   `json:"destroyed"`
+}
+
+func stateOf(info *hexrv1.SecretInfo) versionState {
+	return versionState{timeText(info.GetCreatedAt()), timeText(info.GetDeletedAt()), info.GetDestroyed()}
 }
 
 // describe treats a binding that has outlived its secret as missing.
@@ -37,14 +42,17 @@ func (r *Request) metadata(ctx context.Context) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	versions := map[uint64]versionState{}
+	allDeleted := info.GetDeletedAt()
+	if info.GetVersionDeleted() {
+		allDeleted = nil
+	}
+	// Clients look up the current version, even if writes between the two calls have pruned it.
+	versions := map[uint64]versionState{info.GetVersion(): stateOf(info)}
 	for _, v := range kept.GetVersions() {
 		if !v.GetPending() && v.GetVersion() <= info.GetVersion() { // a newer one was written between the two calls
-			versions[v.GetVersion()] = versionState{timeText(v.GetCreatedAt()), timeText(info.GetDeletedAt()), v.GetDestroyed()}
+			versions[v.GetVersion()] = versionState{timeText(v.GetCreatedAt()), timeText(cmp.Or(v.GetDeletedAt(), allDeleted)), v.GetDestroyed()}
 		}
 	}
-	// Clients look up the current version, even if those writes have pruned it.
-	versions[info.GetVersion()] = versionState{timeText(info.GetCreatedAt()), timeText(info.GetDeletedAt()), info.GetDestroyed()}
 	oldest := slices.Min(slices.Collect(maps.Keys(versions)))
 	created := versions[oldest].Created
 	if oldest == 1 {

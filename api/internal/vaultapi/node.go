@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
 )
 
@@ -15,6 +16,14 @@ import (
 type Node interface {
 	// Call invokes a unary method by its full gRPC name.
 	Call(ctx context.Context, method string, req proto.Message) (proto.Message, error)
+	// Write is Put with Vault's check-and-set, for which a deleted or destroyed version is still the current one.
+	Write(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1.PutResponse, error)
+	// DeleteVersion hides one version (0: the current one), and keeps it. It needs feature level 4.
+	DeleteVersion(ctx context.Context, path, scope string, version uint64) error
+	// UndeleteVersion reverses DeleteVersion. It reports a conflict while the whole secret is deleted.
+	UndeleteVersion(ctx context.Context, path, scope string, version uint64) error
+	// Unreadable describes the deleted or destroyed version that the latest call failed to get, or is nil.
+	Unreadable() *hexrv1.SecretInfo
 	// Login issues a token to the holder of an OIDC ID token.
 	Login(ctx context.Context, idToken string) (Token, error)
 	// CreateToken issues a token that does not outlive the caller's credential. A ttl of 0 asks for the longest lifetime.

@@ -24,7 +24,8 @@ var (
 	errHelp     = refusal.Invalid("hexrd has no path help")
 )
 
-func parseQuery(raw string) (query, error) {
+// parseQuery includes deleted secrets by default, as Vault does, from the feature level at which its deletes keep them.
+func parseQuery(raw string, level uint32) (query, error) {
 	values, err := url.ParseQuery(raw)
 	get := func(name, unset string) string {
 		if len(values[name]) > 1 {
@@ -36,7 +37,7 @@ func parseQuery(raw string) (query, error) {
 	list, listErr := strconv.ParseBool(get("list", "false"))
 	scan, scanErr := strconv.ParseBool(get("scan", "false"))
 	limit, limitErr := strconv.Atoi(get("limit", "0"))
-	exclude, excludeErr := strconv.ParseBool(get("exclude_deleted", "true"))
+	exclude, excludeErr := strconv.ParseBool(get("exclude_deleted", strconv.FormatBool(level < 4)))
 	after := get("after", "")
 	switch {
 	case get("read_snapshot_id", "") != "", get("recover_snapshot_id", "") != "":

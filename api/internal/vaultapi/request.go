@@ -75,7 +75,7 @@ func Parse(n Node, h *http.Request, body []byte) (*Request, error) {
 		return nil, err
 	}
 	method := h.Method
-	if r.query, err = parseQuery(h.URL.RawQuery); err != nil {
+	if r.query, err = parseQuery(h.URL.RawQuery, n.State().Level); err != nil {
 		return nil, err
 	}
 	switch {

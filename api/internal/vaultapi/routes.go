@@ -27,17 +27,17 @@ type handler func(r *Request, ctx context.Context) (*answer, error)
 type methods map[string]handler
 
 var (
-	noSingleDelete = unsupported("hexrd cannot delete single versions: delete the secret, which hides all versions, or destroy these versions")
+	noSingleDelete = unsupported("a DELETE cannot name single versions: send them to delete/ or destroy/, after the mount")
 	noMetadata     = unsupported("hexrd cannot write metadata separately: `hexrd put` sets labels with a value, and the setting versions_kept limits versions")
 )
 
 // kvRoutes are keyed by the segment after the mount.
 var kvRoutes = map[string]methods{
-	"data":     {"GET": (*Request).read, "POST": (*Request).write, "PATCH": (*Request).patch, "DELETE": inReadScope((*Request).delete)},
+	"data":     {"GET": (*Request).read, "POST": (*Request).write, "PATCH": (*Request).patch, "DELETE": inReadScope((*Request).deleteLatest)},
 	"metadata": {"GET": (*Request).metadata, "LIST": (*Request).list, "DELETE": inReadScope((*Request).destroyAll), "POST": noMetadata, "PATCH": noMetadata},
-	"delete":   {"POST": noSingleDelete},
-	"undelete": {"POST": inReadScope((*Request).undelete)},
-	"destroy":  {"POST": inReadScope((*Request).destroy)},
+	"delete":   {"POST": eachVersion((*Request).delete)},
+	"undelete": {"POST": eachVersion((*Request).undelete)},
+	"destroy":  {"POST": eachVersion((*Request).destroy)},
 }
 
 var tokenRoutes = map[string]methods{
@@ -49,7 +49,7 @@ var tokenRoutes = map[string]methods{
 
 var (
 	errNoRoute   = refusal.Invalid("hexrd does not support this route of Vault: it has KV version 2, logins, token creation, lookup-self and renew-self")
-	errNoKVRoute = refusal.Invalid("hexrd supports only KV version 2: the mount must be followed by data/, metadata/, undelete/ or destroy/")
+	errNoKVRoute = refusal.Invalid("hexrd supports only KV version 2: the mount must be followed by data/, metadata/, delete/, undelete/ or destroy/")
 	errMethod    = refusal.New(codes.InvalidArgument, "METHOD_NOT_ALLOWED", "unsupported operation")
 )
 

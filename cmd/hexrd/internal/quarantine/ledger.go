@@ -83,7 +83,7 @@ func (l *ledger) read(row *hexrv1.AuditRow) {
 		}
 		e.hold(row.GetVersion())
 	case "undeleted":
-		e.Undeleted = row.GetVersion()
+		e.Undeleted = max(e.Undeleted, row.GetVersion()) // Vault's API can also undelete an earlier version
 	}
 	e.Rows[verb] = row.GetIndex()
 }

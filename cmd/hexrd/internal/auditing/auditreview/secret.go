@@ -20,6 +20,7 @@ type secretHistory struct {
 	secretUse
 	version         uint64    // the current one
 	ends            time.Time // when that version is destroyed; zero: never
+	versionDeleted  bool      // that version, through Vault's API
 	deleted, canary bool
 }
 
@@ -43,7 +44,12 @@ func (h *secretHistory) change(r *hexrv1.AuditRow) {
 		}
 		*h = secretHistory{secretUse: h.secretUse, version: r.GetVersion()}
 	case audit.OpDelete.String(), audit.OpUndelete.String():
-		h.deleted = r.GetOperation() == audit.OpDelete.String()
+		switch deleted := r.GetOperation() == audit.OpDelete.String(); {
+		case r.GetDetail() != audit.DetailOneVersion:
+			h.deleted = deleted
+		case r.GetVersion() == h.version:
+			h.versionDeleted = deleted
+		}
 	case audit.OpDestroy.String():
 		if r.GetVersion() == 0 || r.GetVersion() == h.version { // 0 stands for all versions
 			h.ends = at
@@ -53,5 +59,5 @@ func (h *secretHistory) change(r *hexrv1.AuditRow) {
 
 // usable reports whether an agent could be using the secret at that time. Nobody is to use a canary.
 func (h *secretHistory) usable(now time.Time) bool {
-	return !h.deleted && !h.canary && (h.ends.IsZero() || now.Before(h.ends))
+	return !h.deleted && !h.versionDeleted && !h.canary && (h.ends.IsZero() || now.Before(h.ends))
 }

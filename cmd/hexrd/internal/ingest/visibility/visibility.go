@@ -17,6 +17,8 @@ const kindLabel, settingKind = "hexrd-kind", "setting"
 // Of returns the group of a secret, or else why it has no value.
 func Of(s *hexrv1.SecretInfo) string {
 	switch {
+	case s.GetVersionDeleted():
+		return "deleted through Vault's API"
 	case s.GetDeletedAt() != nil:
 		return "deleted"
 	case s.GetOnlyBinding():
