@@ -42,18 +42,18 @@ func vaultParameters(t *testing.T, c *testcluster.Cluster) {
 	bot.want(`POST process/parameters/bot/main/data/a {"data":{}}`, 200, "")
 	bot.want("DELETE kv/data/gone", 204, "")
 	for request, keys := range map[string]string{
-		"LIST kv/metadata?limit=2":                       `["a","a-b"]`,
-		"LIST kv/metadata?limit=-1&after=":               `["a","a-b","a/","e"]`,
-		"LIST kv/metadata?after=a/":                      `["e"]`,
-		"LIST kv/metadata?after=b&exclude_deleted=false": `["e","gone"]`,
-		"GET kv/metadata?list=true&after=a-b&limit=1":    `["a/"]`,
-		"GET kv/metadata/a?scan=true":                    `["b","c/d"]`,
-		"SCAN kv/metadata":                               `["a","a-b","a/b","a/c/d","e"]`,
-		"SCAN kv/metadata/a?after=b":                     `["c/d"]`,
+		"LIST kv/metadata?limit=2":                      `["a","a-b"]`,
+		"LIST kv/metadata?limit=-1&after=":              `["a","a-b","a/","e","gone"]`,
+		"LIST kv/metadata?after=a/":                     `["e","gone"]`,
+		"LIST kv/metadata?after=b&exclude_deleted=true": `["e"]`,
+		"GET kv/metadata?list=true&after=a-b&limit=1":   `["a/"]`,
+		"GET kv/metadata/a?scan=true":                   `["b","c/d"]`,
+		"SCAN kv/metadata":                              `["a","a-b","a/b","a/c/d","e","gone"]`,
+		"SCAN kv/metadata/a?after=b":                    `["c/d"]`,
 	} {
 		bot.want(request, 200, keys)
 	}
-	bot.want("LIST kv/metadata?after=e", 404, `{"errors":[]}`)
+	bot.want("LIST kv/metadata?after=gone", 404, `{"errors":[]}`)
 	bot.want("GET kv/data/a?scan=true", 405, "")
 	bot.want("SCAN agent/parameters/other/metadata", 403, "")
 	for _, query := range []string{"limit=x", "scan=x", "exclude_deleted=x", "after=a&after=b", "read_snapshot_id=1", "recover_snapshot_id=1", "help=1"} {

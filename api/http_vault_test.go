@@ -123,6 +123,8 @@ func TestVaultRoutes(t *testing.T) {
 	t.Run("values", func(t *testing.T) { vaultValues(t, c) })
 	t.Run("scopes", func(t *testing.T) { vaultScopes(t, c) })
 	t.Run("unreadable", func(t *testing.T) { vaultUnreadable(t, c) })
+	t.Run("deletes", func(t *testing.T) { vaultDeletes(t, c) })
+	t.Run("native-deletes", func(t *testing.T) { vaultAfterNativeDelete(t, c) })
 	t.Run("bad-input", func(t *testing.T) { vaultBadInput(t, c) })
 	t.Run("aliases", func(t *testing.T) { vaultAliases(t, c) })
 	t.Run("parameters", func(t *testing.T) { vaultParameters(t, c) })
@@ -202,7 +204,9 @@ func vaultScopes(t *testing.T, c *testcluster.Cluster) {
 	main.want("PATCH secret/data/shared"+data, 403, "")
 	writer.want("DELETE secret/metadata/key", 403, "")
 	main.want("POST process/acme/bot/main/data/key"+data, 200, "") // hides the agent's secret from main
-	for _, request := range []string{"DELETE secret/data/%s", "DELETE secret/metadata/%s", `POST secret/destroy/%s {"versions":[1]}`} {
+	for _, request := range []string{
+		"DELETE secret/data/%s", "DELETE secret/metadata/%s", `POST secret/delete/%s {"versions":[1]}`, `POST secret/destroy/%s {"versions":[1]}`,
+	} {
 		main.want(fmt.Sprintf(request, "shared"), 400, "another one")
 		main.want(fmt.Sprintf(request, "key"), 400, "another one")
 	}
@@ -246,7 +250,9 @@ func vaultBadInput(t *testing.T, c *testcluster.Cluster) {
 		bot.want("POST secret/data/k "+body, 400, `"errors":["`)
 	}
 	for _, versions := range []string{`[]`, `[0]`, `[1,"0"]`, `[null]`, `[""]`, `[1.5]`, `null`} {
-		bot.want(`POST secret/destroy/k {"versions":`+versions+`}`, 400, "versions")
+		for _, verb := range []string{"delete", "undelete", "destroy"} {
+			bot.want("POST secret/"+verb+`/k {"versions":`+versions+`}`, 400, "versions")
+		}
 	}
 	bot.want("DELETE secret/metadata/k?version=1", 400, "single versions")
 	bot.want(`POST secret/data/k {"data":{"value":"`+strings.Repeat("x", 70_000)+`"}}`, 413, "value_max_bytes")

@@ -230,5 +230,6 @@ func TestLoginsOnAFullDisk(t *testing.T) {
 
 	withToken := vaultLogin(t, l.Cluster, bot)
 	withToken.want("GET secret/data/k", 507, "")
+	withToken.want("DELETE secret/data/k", 204, "")
 	withToken.want("DELETE secret/metadata/k", 204, "")
 }

@@ -43,6 +43,8 @@ func TestWhatEndsAUse(t *testing.T) {
 		"its successor's expiry":         {steps{key(time.Minute)}, time.Minute, wasGone},
 		"a deletion":                     {steps{del("k", agentScope)}, 0, wasGone},
 		"a deletion and a put":           {steps{del("k", agentScope), key(0)}, 0, wasGone},
+		"deleting it":                    {steps{delVersion(0)}, 0, wasGone},
+		"deleting it after a put":        {steps{key(0), delVersion(1)}, 0, wasGone},
 		"destroying all, and a put":      {steps{destroy("k", agentScope, 0), key(0)}, 0, wasGone},
 		"destroying it after a put":      {steps{key(0), destroy("k", agentScope, 1)}, 0, wasGone},
 		"destroying it during its grace": {rotate(time.Minute, destroy("k", agentScope, 1)), 0, wasGone},
@@ -50,7 +52,7 @@ func TestWhatEndsAUse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newCluster(t)
-			b.All(ok, b.Access(operID, raise(2, 1)))
+			b.All(ok, b.Access(operID, raise(4, 1)))
 			b.Set("versions_kept", "2")
 			b.One(provID, key(time.Hour), ok)
 			receipt := b.One(mainID, use("k", "api.own.io", "/v1"), ok).GetReceipt()

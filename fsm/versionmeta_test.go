@@ -36,6 +36,7 @@ var fates = map[protoreflect.Name]struct{ rollback, rotation fate }{
 	"put_expires_at": {cleared, cleared},
 	"pending":        {excluded, excluded},
 	"destroyed":      {excluded, excluded},
+	"deleted_at":     {excluded, excluded},
 	"withdrawn":      {excluded, excluded},
 }
 

@@ -28,6 +28,8 @@ var allowedUntil = map[protoreflect.Name]space{
 	// What makes room. Vault's routes describe a secret before they delete it.
 	"delete": spaceCritical, "destroy": spaceCritical, "describe": spaceCritical, "sweep": spaceCritical,
 	"audit_archived": spaceCritical, "audit_witnessed": spaceCritical, "audit_remove": spaceCritical,
+	// A delete through Vault's routes makes no room, but it withdraws a key.
+	"delete_version": spaceCritical,
 	// What ends a rotation or a renewal: the old credential may no longer work.
 	"rotate_commit": spaceCritical, "rotate_abort": spaceCritical, "renew_commit": spaceCritical,
 	// What operators need to find the cause, shut somebody out, and change nodes and keys.

@@ -56,7 +56,7 @@ func TestRowCacheIsBounded(t *testing.T) {
 
 // TestCacheKnowsEveryField: a get from the cache sees none of a head's other fields. A new one that refuses gets would be ignored.
 func TestCacheKnowsEveryField(t *testing.T) {
-	for m, known := range map[proto.Message]int{&fsmpb.Head{}: 19, &fsmpb.VersionMeta{}: 15} {
+	for m, known := range map[proto.Message]int{&fsmpb.Head{}: 19, &fsmpb.VersionMeta{}: 16} {
 		if d := m.ProtoReflect().Descriptor(); d.Fields().Len() != known {
 			t.Errorf("%s has other fields now: if a get reads one of them, make plainVersion refuse it. Then correct the number here", d.Name())
 		}

@@ -13,7 +13,11 @@ def command_line(sh: Shell) -> None:
     assert "check-and-set parameter did not match" in sh("vault kv put -cas=0 secret/a/k value=two", code=2)
     version = sh("vault kv patch -field=version secret/a/k user=bot").strip()
     assert sh("vault kv list secret/a").split() == ["Keys", "----", "k"]
-    assert "No value found" in sh("vault kv delete secret/a/k && vault kv get secret/a/k", code=2)
+    sh("vault kv delete secret/a/k")
+    assert json.loads(sh("vault kv get -format=json secret/a/k"))["data"]["metadata"]["deletion_time"]
+    assert "vault kv undelete -versions=N MOUNT/PATH" in sh("hexrd $BOT get a/k", code=3)
+    for command in ("list --deleted", "describe a/k", "versions a/k"):
+        assert sh(f"hexrd $BOT {command}").count("deleted through Vault's API") == 1
     sh(f"vault kv undelete -versions={version} secret/a/k")
     assert json.loads(sh("hexrd $BOT get a/k")) == {"user": "bot", "value": "one"}
     assert "'keys': ['k']" in sh(""""$PYTHON" -c 'import hvac; print(hvac.Client().secrets.kv.v2.list_secrets("a"))'""")

@@ -26,6 +26,10 @@ def test_hvac(sh: Shell) -> None:
     kv.delete_latest_version_of_secret("python/k")
     with pytest.raises(hvac.exceptions.InvalidPath):
         kv.read_secret("python/k")
+    assert kv.read_secret("python/k", raise_on_deleted_version=False)["data"]["metadata"]["version"] == 2
+    kv.create_or_update_secret("python/k", {"c": 3}, cas=2)
+    kv.undelete_secret_versions("python/k", [2])
+    assert kv.read_secret_version("python/k", 2)["data"]["data"] == {"a": 1, "b": "é"}
 
 
 def test_node_vault(sh: Shell) -> None:

@@ -37,6 +37,21 @@ func TestExpiredIsNotUnused(t *testing.T) {
 	}
 }
 
+func TestOnlyTheCurrentVersionsDeletionCounts(t *testing.T) {
+	s := NewSummary(time.Time{})
+	s.Add(&hexrv1.AuditRow{Operation: "put", Outcome: "granted", Path: "k", Version: 2})
+	for _, step := range []struct {
+		operation string
+		version   uint64
+		unused    int
+	}{{"delete", 1, 1}, {"delete", 2, 0}, {"undelete", 1, 0}, {"undelete", 2, 1}} {
+		s.Add(&hexrv1.AuditRow{Operation: step.operation, Outcome: "granted", Path: "k", Version: step.version, Detail: "one version"})
+		if unused, _ := s.Unused(); len(unused) != step.unused {
+			t.Errorf("after %+v: %d unused secrets", step, len(unused))
+		}
+	}
+}
+
 // TestBrokeredUseIsNoRead: the summary tells whether an agent has ever seen a key.
 func TestBrokeredUseIsNoRead(t *testing.T) {
 	s := NewSummary(time.Time{})
