@@ -16,7 +16,7 @@ def command_line(sh: Shell) -> None:
     sh("vault kv delete secret/a/k")
     assert json.loads(sh("vault kv get -format=json secret/a/k"))["data"]["metadata"]["deletion_time"]
     assert "vault kv undelete -versions=N MOUNT/PATH" in sh("hexrd $BOT get a/k", code=3)
-    for command in ("list --deleted", "describe a/k", "versions a/k"):
+    for command in ("list --deleted a/", "describe a/k", "versions a/k"):
         assert sh(f"hexrd $BOT {command}").count("deleted through Vault's API") == 1
     sh(f"vault kv undelete -versions={version} secret/a/k")
     assert json.loads(sh("hexrd $BOT get a/k")) == {"user": "bot", "value": "one"}

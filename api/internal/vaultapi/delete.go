@@ -25,13 +25,13 @@ var (
 func (r *Request) deleteLatest(ctx context.Context) (*answer, error) {
 	err := r.node.DeleteVersion(ctx, r.path, r.mount.scope, 0)
 	if errors.Is(err, refusal.UpgradeNeeded) {
-		return nil, r.deleteSecret(ctx, err.Error())
+		return nil, r.deleteSecret(ctx, "A delete can keep them only after an upgrade ("+err.Error()+")")
 	}
 	return nil, unlessMissing(err)
 }
 
 // deleteSecret is all that a cluster below feature level 4 can do. Since that destroys every version in the end, it refuses a secret
-// that has earlier ones. howToUpgrade is the node's advice.
+// that has earlier ones.
 func (r *Request) deleteSecret(ctx context.Context, howToUpgrade string) error {
 	kept, err := call[*hexrv1.VersionsResponse](ctx, r.node, hexrv1.Vault_Versions_FullMethodName, &hexrv1.VersionsRequest{Path: r.path, Scope: r.mount.scope})
 	wouldBeLost := func(v *hexrv1.VersionInfo) bool {
@@ -39,12 +39,12 @@ func (r *Request) deleteSecret(ctx context.Context, howToUpgrade string) error {
 	}
 	switch {
 	case errors.Is(err, errDenied) && r.mount.scope != "": // the role main may delete in scopes that it cannot see
-		return errDenied.With("this identity cannot see whether the delete would destroy earlier versions. To keep them, " + howToUpgrade)
+		return errDenied.With("this identity cannot see whether the delete would destroy earlier versions. " + howToUpgrade)
 	case errors.Is(err, errDenied), errors.Is(err, errNotFound):
 	case err != nil:
 		return err
 	case slices.ContainsFunc(kept.GetVersions(), wouldBeLost):
-		return refusal.UpgradeNeeded.With("the delete would destroy the secret's earlier versions, so nothing was changed. To keep them, " + howToUpgrade)
+		return refusal.UpgradeNeeded.With("the delete would destroy the secret's earlier versions, so nothing was changed. " + howToUpgrade)
 	}
 	return r.change(ctx, hexrv1.Vault_Delete_FullMethodName, &hexrv1.DeleteRequest{Path: r.path, Scope: r.mount.scope})
 }

@@ -77,3 +77,32 @@ func TestRollbackWhenTheCurrentVersionIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackWhenVaultDeletedTheCurrentVersion(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	v := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}}))
+	bot := c.Client("/agent/acme/bot/main")
+	putForForm(t, bot, "k", "first", client.PutOptions{})
+	putForForm(t, bot, "k", "second", client.PutOptions{})
+	form := putForForm(t, bot, "k", "third", client.PutOptions{})
+	if _, err := c.Operator.SetSetting(t.Context(), "vault_api", "true"); err != nil {
+		t.Fatal(err)
+	}
+	resp, err := c.HTTP("/agent/acme/bot/main").Post("https://"+c.Addr()+"/v1/secret/delete/k", "", strings.NewReader(`{"versions":[2,3]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+	_, page := v.get("secret?" + form.Encode())
+	if !strings.Contains(page, "vault kv undelete") || strings.Contains(page, "secret/undelete") || strings.Contains(page, "secret/rotate") {
+		t.Errorf("the page offers what cannot work:\n%s", page)
+	}
+	for _, field := range regexp.MustCompile(`name="(current|version)"(?:><option)? value="(\d+)"`).FindAllStringSubmatch(page, -1) {
+		form.Set(field[1], field[2])
+	}
+	v.post("secret/rollback", form)
+	if got, err := bot.Get(t.Context(), "k"); err != nil || got.Text() != "first" {
+		t.Errorf("the agent does not get the first value: %v", err)
+	}
+}
