@@ -146,3 +146,15 @@ func TestRenewalKeepsADeletion(t *testing.T) {
 	b.One(provID, undelVersion(3), ok)
 	b.One(mainID, use("k", "api.example", "/"), ok)
 }
+
+func TestDeletedVersionIsCurrentOnlyForVault(t *testing.T) {
+	for _, c := range []struct {
+		vault    bool
+		expected uint64
+		want     fsmpb.Outcome
+	}{{false, 0, ok}, {false, 1, clash}, {true, 0, clash}, {true, 1, ok}} {
+		b, next := afterWrites(t, mainID, put("k", agentScope, "v1"), delVersion(0)), put("k", agentScope, "v2")
+		next.GetPut().ExpectedVersion, next.GetPut().VaultCas = &c.expected, c.vault
+		b.One(mainID, next, c.want)
+	}
+}
