@@ -16,7 +16,7 @@ var allowedUntil = map[protoreflect.Name]space{
 
 	// Reads and refusals, each of which adds an audit row.
 	"get": spaceVeryLow, "issue_token": spaceVeryLow, "list": spaceVeryLow, "versions": spaceVeryLow, "watch": spaceVeryLow,
-	"undelete": spaceVeryLow, "list_requests": spaceVeryLow,
+	"undelete": spaceVeryLow, "undelete_version": spaceVeryLow, "list_requests": spaceVeryLow,
 	"wrong_class": spaceVeryLow, "throttle_summary": spaceVeryLow, "identity_refused": spaceVeryLow,
 	// Uses, and what they depend on. A renewal adds no version.
 	"use": spaceVeryLow, "broker_token": spaceVeryLow, "renew_begin": spaceVeryLow,
