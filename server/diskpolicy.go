@@ -16,7 +16,7 @@ var allowedUntil = map[protoreflect.Name]space{
 
 	// Reads and refusals, each of which adds an audit row.
 	"get": spaceVeryLow, "issue_token": spaceVeryLow, "list": spaceVeryLow, "versions": spaceVeryLow, "watch": spaceVeryLow,
-	"undelete": spaceVeryLow, "list_requests": spaceVeryLow,
+	"undelete": spaceVeryLow, "undelete_version": spaceVeryLow, "list_requests": spaceVeryLow,
 	"wrong_class": spaceVeryLow, "throttle_summary": spaceVeryLow, "identity_refused": spaceVeryLow,
 	// Uses, and what they depend on. A renewal adds no version.
 	"use": spaceVeryLow, "broker_token": spaceVeryLow, "renew_begin": spaceVeryLow,
@@ -28,6 +28,8 @@ var allowedUntil = map[protoreflect.Name]space{
 	// What makes room. Vault's routes describe a secret before they delete it.
 	"delete": spaceCritical, "destroy": spaceCritical, "describe": spaceCritical, "sweep": spaceCritical,
 	"audit_archived": spaceCritical, "audit_witnessed": spaceCritical, "audit_remove": spaceCritical,
+	// A delete through Vault's routes makes no room, but it withdraws a key.
+	"delete_version": spaceCritical,
 	// What ends a rotation or a renewal: the old credential may no longer work.
 	"rotate_commit": spaceCritical, "rotate_abort": spaceCritical, "renew_commit": spaceCritical,
 	// What operators need to find the cause, shut somebody out, and change nodes and keys.

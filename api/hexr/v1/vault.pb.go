@@ -1472,28 +1472,29 @@ func (x *ListResponse) GetFolders() []string {
 
 // SecretInfo is metadata; it never holds a value.
 type SecretInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	Metadata      map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"` // of the latest version
-	DeletedAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // unset: live
-	Size          uint64                 `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`
-	ByProvisioner bool                   `protobuf:"varint,8,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
-	Rotation      *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
-	RotationDueAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
-	Overdue       bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
-	Binding       *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
-	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
-	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
-	OnlyBinding   bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
-	Object        bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
-	Limit         *Limit                 `protobuf:"bytes,25,opt,name=limit,proto3" json:"limit,omitempty"`                                 // unset: none
-	Usage         *LimitUsage            `protobuf:"bytes,26,opt,name=usage,proto3" json:"usage,omitempty"`                                 // only from Describe, and only if the limit has a cap
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Path           string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope          string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version        uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	Metadata       map[string]string      `protobuf:"bytes,4,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	CreatedAt      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`                  // of the latest version
+	DeletedAt      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`                  // unset: live
+	VersionDeleted bool                   `protobuf:"varint,60,opt,name=version_deleted,json=versionDeleted,proto3" json:"version_deleted,omitempty"` // deleted_at applies only to the current version, which Vault's API deleted and can undelete
+	Size           uint64                 `protobuf:"varint,7,opt,name=size,proto3" json:"size,omitempty"`
+	ByProvisioner  bool                   `protobuf:"varint,8,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
+	Rotation       *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
+	RotationDueAt  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
+	Overdue        bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	Binding        *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
+	Role           *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
+	ExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
+	Destroyed      bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
+	OnlyBinding    bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
+	Object         bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
+	Limit          *Limit                 `protobuf:"bytes,25,opt,name=limit,proto3" json:"limit,omitempty"`                                 // unset: none
+	Usage          *LimitUsage            `protobuf:"bytes,26,opt,name=usage,proto3" json:"usage,omitempty"`                                 // only from Describe, and only if the limit has a cap
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SecretInfo) Reset() {
@@ -1566,6 +1567,13 @@ func (x *SecretInfo) GetDeletedAt() *timestamppb.Timestamp {
 		return x.DeletedAt
 	}
 	return nil
+}
+
+func (x *SecretInfo) GetVersionDeleted() bool {
+	if x != nil {
+		return x.VersionDeleted
+	}
+	return false
 }
 
 func (x *SecretInfo) GetSize() uint64 {
@@ -2618,7 +2626,8 @@ type VersionInfo struct {
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	Size          uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`                     // by itself, or with the whole secret
+	DeletedAt     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // when Vault's API deleted this version by itself
 	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
 	Current       bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"`                     // what a get without a version reads
 	Pending       bool                   `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`                     // of a rotation that is under way
@@ -2683,6 +2692,13 @@ func (x *VersionInfo) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *VersionInfo) GetDeletedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DeletedAt
+	}
+	return nil
 }
 
 func (x *VersionInfo) GetDestroyed() bool {
@@ -5467,7 +5483,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
-	"\afolders\x18\x03 \x03(\tR\afolders\"\xcb\x06\n" +
+	"\afolders\x18\x03 \x03(\tR\afolders\"\xf4\x06\n" +
 	"\n" +
 	"SecretInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
@@ -5477,7 +5493,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x129\n" +
 	"\n" +
-	"deleted_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12\x12\n" +
+	"deleted_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12'\n" +
+	"\x0fversion_deleted\x18< \x01(\bR\x0eversionDeleted\x12\x12\n" +
 	"\x04size\x18\a \x01(\x04R\x04size\x12%\n" +
 	"\x0eby_provisioner\x18\b \x01(\bR\rbyProvisioner\x125\n" +
 	"\brotation\x18\t \x01(\v2\x19.google.protobuf.DurationR\brotation\x12B\n" +
@@ -5586,13 +5603,15 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x10VersionsResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x120\n" +
-	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\x9d\x02\n" +
+	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\xd8\x02\n" +
 	"\vVersionInfo\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x129\n" +
 	"\n" +
 	"created_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x1c\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\x129\n" +
+	"\n" +
+	"deleted_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\tdeletedAt\x12\x1c\n" +
 	"\tdestroyed\x18\x05 \x01(\bR\tdestroyed\x12\x18\n" +
 	"\acurrent\x18\x06 \x01(\bR\acurrent\x12\x18\n" +
 	"\apending\x18\a \x01(\bR\apending\x129\n" +
@@ -6073,95 +6092,96 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	18, // 35: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
 	33, // 36: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
 	80, // 37: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	80, // 38: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	80, // 39: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	2,  // 40: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	80, // 41: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	79, // 42: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	79, // 43: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	80, // 44: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	76, // 45: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	77, // 46: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	80, // 47: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	79, // 48: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	79, // 49: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	80, // 50: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 51: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 52: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 53: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	52, // 54: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	80, // 55: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	6,  // 56: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	80, // 57: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
-	78, // 58: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
-	59, // 59: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
-	80, // 60: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 61: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 62: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	80, // 63: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	80, // 64: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	66, // 65: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 66: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 67: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 68: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 69: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 70: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 71: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 72: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 73: hexr.v1.Vault.Copy:input_type -> hexr.v1.CopyRequest
-	27, // 74: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	29, // 75: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	31, // 76: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	34, // 77: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	36, // 78: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	38, // 79: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	40, // 80: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	42, // 81: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	44, // 82: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	46, // 83: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	48, // 84: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	50, // 85: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	53, // 86: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	55, // 87: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	57, // 88: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	61, // 89: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
-	63, // 90: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	65, // 91: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	67, // 92: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	69, // 93: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 94: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 95: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 96: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 97: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 98: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 99: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 100: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 101: hexr.v1.Vault.Copy:output_type -> hexr.v1.CopyResponse
-	28, // 102: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	30, // 103: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	32, // 104: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	35, // 105: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	37, // 106: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	39, // 107: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	41, // 108: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	43, // 109: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	45, // 110: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	47, // 111: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	49, // 112: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	51, // 113: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	54, // 114: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	56, // 115: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	58, // 116: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	62, // 117: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
-	64, // 118: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	66, // 119: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	68, // 120: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	66, // 121: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	94, // [94:122] is the sub-list for method output_type
-	66, // [66:94] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	80, // 38: hexr.v1.VersionInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	80, // 39: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	80, // 40: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 41: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	80, // 42: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	79, // 43: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	79, // 44: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	80, // 45: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	76, // 46: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	77, // 47: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	80, // 48: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	79, // 49: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	79, // 50: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	80, // 51: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 52: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 53: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 54: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	52, // 55: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	80, // 56: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 57: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	80, // 58: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	78, // 59: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	59, // 60: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
+	80, // 61: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 62: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 63: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	80, // 64: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	80, // 65: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	66, // 66: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 67: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 68: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 69: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 70: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 71: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 72: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 73: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 74: hexr.v1.Vault.Copy:input_type -> hexr.v1.CopyRequest
+	27, // 75: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	29, // 76: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	31, // 77: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	34, // 78: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	36, // 79: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	38, // 80: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	40, // 81: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	42, // 82: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	44, // 83: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	46, // 84: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	48, // 85: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	50, // 86: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	53, // 87: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	55, // 88: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	57, // 89: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	61, // 90: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	63, // 91: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	65, // 92: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	67, // 93: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	69, // 94: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 95: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 96: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 97: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 98: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 99: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 100: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 101: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 102: hexr.v1.Vault.Copy:output_type -> hexr.v1.CopyResponse
+	28, // 103: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	30, // 104: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	32, // 105: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	35, // 106: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	37, // 107: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	39, // 108: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	41, // 109: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	43, // 110: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	45, // 111: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	47, // 112: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	49, // 113: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	51, // 114: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	54, // 115: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	56, // 116: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	58, // 117: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	62, // 118: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	64, // 119: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	66, // 120: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	68, // 121: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	66, // 122: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	95, // [95:123] is the sub-list for method output_type
+	67, // [67:95] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
