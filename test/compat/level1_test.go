@@ -141,7 +141,7 @@ func (c cluster) vault(id, token, method, route, body string) (answer struct{ Au
 		resp, err := testcluster.HTTPWith(cfg).Do(req)
 		check(t, err)
 		defer func() { _ = resp.Body.Close() }()
-		return resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&answer) == nil
+		return resp.StatusCode == http.StatusNoContent || resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&answer) == nil
 	})
 	return answer
 }
