@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 func newLoginCommand() *cobra.Command {
@@ -85,8 +86,18 @@ func (l *browserLogin) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	revokeSignIn(cmd, &ended)
-	return outputOf(cmd).one(viewOfContext(c), "signed in as %s (%s): try `hexrd --context %s ui`",
-		hexrv1.Printable(signIn.Person), strings.Join(signIn.Classes, ", "), name)
+	return outputOf(cmd).one(viewOfContext(c), "signed in as %s (%s): try `hexrd --context %s %s`",
+		hexrv1.Printable(signIn.Person), strings.Join(signIn.Classes, ", "), name, firstCommand(c))
+}
+
+// firstCommand suggests the console, unless the person has only roles, which cannot use it.
+func firstCommand(c contexts.Context) string {
+	if all := c.Identities(); len(all) > 0 {
+		if role, ok := oidcid.RoleOf(all[0].Class); ok {
+			return "run --as " + strings.TrimSuffix(role.String(), "/main") + " -- hexrd list"
+		}
+	}
+	return "ui"
 }
 
 // signIn asks the cluster for its provider, and the provider for a token.

@@ -70,12 +70,7 @@ func Forget(ctx context.Context, dir string, projects Projects) error {
 	if err != nil {
 		return err
 	}
-	return Update(ctx, dir, func(latest Projects) (Projects, error) {
-		for _, p := range projects {
-			latest = latest.Without(p)
-		}
-		return latest, nil
-	})
+	return Update(ctx, dir, func(latest Projects) (Projects, error) { return latest.Without(projects...), nil })
 }
 
 // MoveHome is a dev.MoveHome.

@@ -82,7 +82,7 @@ func (r *run) usualIdentities() []string {
 
 // identities returns those that a value of --as gives a program, sorted.
 func identities(as string) (ids []string) {
-	for id := range strings.SplitSeq(withMain(as), ",") {
+	for id := range strings.SplitSeq(caller.WithMain(as), ",") {
 		if id == caller.AgentOf(id) {
 			id += "/main"
 		}

@@ -99,6 +99,10 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	if err != nil && cfg.UsesProject {
 		return c, err
 	}
+	if link, linked := w.Link(); linked && cfg.As == "" { // nobody should change the team's key by habit
+		c.advice = "This directory's link applies only to `hexrd run`: for the team's cluster, add --context " + link.Context + ". "
+		return c, nil
+	}
 	inProject := cfg.UsesProject && len(w.Nearest()) > 0
 	if !inProject && cfg.Class != Console && cfg.As == "" {
 		return cfg.withoutProject(ctx, w)

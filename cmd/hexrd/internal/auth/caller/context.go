@@ -3,12 +3,8 @@ package caller
 import (
 	"cmp"
 	"context"
-	"maps"
-	"net"
 	"os"
-	"slices"
 	"strings"
-	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -55,7 +51,7 @@ func (cfg Config) chosenContext() (_ contexts.Context, class string, _ error) {
 }
 
 func hasIdentity(c client.Config) bool {
-	return cmp.Or(c.Socket, c.CertFile, c.KeyFile, c.TokenFile) != ""
+	return cmp.Or(c.Socket, c.CertFile, c.KeyFile, c.TokenFile) != "" || c.IDToken != nil
 }
 
 // inContext returns a caller of the context's cluster. Flags win over the context, and the context over variables.
@@ -83,9 +79,6 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 	}
 	cfg.Say("using context %s, as %s", in.Name, id.Class)
 	c := FromFlags(in.Client(cfg.Flags, id))
-	if !id.IsHeld() { // a child can't use the sign-in, and the shell's identities are for another cluster
-		maps.Copy(c.vars, map[string]string{client.SocketEnv: "", client.CertFileEnv: "", client.KeyFileEnv: "", client.TokenFileEnv: ""})
-	}
 	if writer, found := in.Pick("provisioner/"); found && cfg.Class == Console && class == "" && writer != id {
 		c.Provisioner = new(in.Client(cfg.Flags, writer))
 	}
@@ -102,37 +95,4 @@ func (cfg Config) checkSignIn(ctx context.Context, in contexts.Context, patterns
 		return in, nil
 	}
 	return current, err
-}
-
-// ProgramFlags gives a program the addresses and the CA of the chosen context, if there is one. It never gets the person's identities.
-func (cfg Config) ProgramFlags(ctx context.Context) (client.Config, error) {
-	in, _, err := cfg.chosenContext()
-	switch {
-	case err != nil || in.Name == "":
-		return cfg.Flags, err
-	case !hasIdentity(cfg.Flags.WithEnvironment()):
-		return cfg.Flags, exit.Usagef("a program never gets your identities in the context %s: give it its own with --identity. "+
-			"For the dev cluster, leave out --context and unset %s", in.Name, dev.ContextEnv)
-	}
-	return withReachableAddrs(ctx, in.Cluster(cfg.Flags)), nil
-}
-
-// ContextBroker returns the broker that the chosen context has saved, or "".
-func (cfg Config) ContextBroker() (string, error) {
-	in, _, err := cfg.chosenContext()
-	return in.Broker, err
-}
-
-// withReachableAddrs adds the members to the addresses if none of those accepts a connection, since a program gets only HEXR_ADDR.
-// Otherwise it leaves them out: they may be firewalled.
-func withReachableAddrs(ctx context.Context, flags client.Config) client.Config {
-	others := slices.DeleteFunc(slices.Clone(flags.MemberAddrs), func(addr string) bool { return slices.Contains(flags.Addrs, addr) })
-	accepts := func(addr string) bool {
-		conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", addr)
-		return err == nil && conn.Close() == nil
-	}
-	if len(others) > 0 && !slices.ContainsFunc(flags.Addrs, accepts) {
-		flags.Addrs = slices.Concat(others, flags.Addrs)
-	}
-	return flags
 }

@@ -24,7 +24,7 @@ func overrides(flags, all client.Config) map[string]string {
 			vars[vaultURLEnv] = "https://" + flags.Addrs[0]
 		}
 	}
-	if cmp.Or(flags.Socket, flags.CertFile, flags.KeyFile, flags.TokenFile) != "" { // the shell's identities are somebody else's
+	if hasIdentity(flags) { // the shell's identities are somebody else's
 		maps.Copy(vars, map[string]string{client.SocketEnv: all.Socket, client.CertFileEnv: "", client.KeyFileEnv: "", client.TokenFileEnv: ""})
 	}
 	for name, file := range map[string]string{client.CertFileEnv: all.CertFile, client.KeyFileEnv: all.KeyFile, client.CAFileEnv: all.BundleFile} {
@@ -44,7 +44,8 @@ func Absolute(file string) string {
 // Inherited reports whether the caller has the identity that this process's environment names.
 func (c Caller) Inherited() bool {
 	shell := client.Config{}.WithEnvironment()
-	return c.client.Socket == shell.Socket && Absolute(c.client.CertFile) == Absolute(shell.CertFile) && c.client.TokenFile == shell.TokenFile
+	return c.client.IDToken == nil && c.client.Socket == shell.Socket &&
+		Absolute(c.client.CertFile) == Absolute(shell.CertFile) && c.client.TokenFile == shell.TokenFile
 }
 
 // Environment changes shell so that a child calls the cluster as c does.

@@ -14,7 +14,7 @@ import (
 // CurrentProject returns the project of the working directory's default agent. If there is none, it is the one that SetRoles would add.
 func CurrentProject(ctx context.Context, cfg Config) (devproject.Project, error) {
 	w, err := LoadWorkplace()
-	if err != nil {
+	if err = cmp.Or(err, w.checkUnlinked()); err != nil {
 		return devproject.Project{}, err
 	}
 	if w.Dir == "" {

@@ -14,10 +14,12 @@ import (
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// Role is the credential that one `hexrd run --identity` names. Each role has its own, so none can become another.
+// Role is the credential that one `hexrd run --identity` names, or one class of a sign-in. No role can become another.
 type Role struct {
 	path                     string
 	cert, key, bundle, token string // files
+	class                    string // of the sign-in, instead of those
+	implied                  bool   // by WithMain, so the program does without it if the person lacks it
 }
 
 // WithRoles finds the certificate directories or token files at paths, and returns cfg with the first as its identity.
@@ -67,6 +69,9 @@ func findRole(path string) (Role, error) {
 // in returns cfg with the role's credential.
 func (r Role) in(cfg client.Config) client.Config {
 	cfg.CertFile, cfg.KeyFile, cfg.TokenFile = r.cert, r.key, r.token
+	if cfg.Class = r.class; r.class == "" {
+		cfg.IDToken = nil
+	}
 	return cfg
 }
 

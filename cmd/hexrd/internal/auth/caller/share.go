@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
@@ -41,6 +42,9 @@ func (c Caller) Share(ctx context.Context, log io.Writer, roles ...Role) (*Share
 		roles = []Role{{token: c.client.TokenFile}}
 	}
 	for _, r := range roles {
+		if r.implied && !slices.Contains(s.held[0].client.Classes(), r.class) {
+			continue
+		}
 		if err := s.hold(ctx, r, log); err != nil {
 			s.Close()
 			return nil, r.locate(err)
@@ -50,6 +54,7 @@ func (c Caller) Share(ctx context.Context, log io.Writer, roles ...Role) (*Share
 		s.Close()
 		return nil, err
 	}
+	s.warnOfSignIn(log)
 	s.Caller = s.As(s.held[0].id)
 	s.client = Role{}.in(s.client)
 	s.client.Socket, s.client.BundleFile = s.api.Address(), ""
@@ -82,6 +87,16 @@ func (s *Shared) hold(ctx context.Context, r Role, log io.Writer) (err error) {
 		}
 	}
 	return nil
+}
+
+// warnOfSignIn names the classes with which a program could change the cluster, if it read the person's context.
+func (s *Shared) warnOfSignIn(log io.Writer) {
+	classes := slices.DeleteFunc(s.held[0].client.Classes(), func(class string) bool {
+		return class != string(Operator) && !strings.HasPrefix(class, string(Provisioner)+"/")
+	})
+	if s.held[0].class != "" && len(classes) > 0 {
+		_, _ = fmt.Fprintln(log, "hexrd: the program can read your stored sign-in, with which it could act as", strings.Join(classes, " and "))
+	}
 }
 
 // agentWithMain returns the agent to which several roles belong, if one of them is main.

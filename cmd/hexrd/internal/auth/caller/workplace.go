@@ -26,7 +26,8 @@ type Workplace struct {
 	Projects devproject.Projects
 	// Forgotten are former projects. Their agents still have secrets, which another directory must not get by its name.
 	Forgotten devproject.Projects
-	Control   *dev.Control // nil until a command needs the cluster
+	Links     devproject.Projects // to contexts
+	Control   *dev.Control        // nil until a command needs the cluster
 }
 
 // LoadWorkplace reads the projects. It starts no cluster.
@@ -34,6 +35,9 @@ func LoadWorkplace() (w Workplace, err error) {
 	w.Dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
 	if w.Projects, err = devproject.Load(DevDir()); err == nil {
 		w.Forgotten, err = devproject.LoadForgotten(DevDir())
+	}
+	if err == nil {
+		w.Links, err = LoadLinks()
 	}
 	return w, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/certpem"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -46,14 +47,20 @@ func (c *Context) Hold(id Identity) {
 	c.Held = append(slices.DeleteFunc(c.Held, func(old Identity) bool { return old.Class == id.Class }), id)
 }
 
-// Identities returns all identities. Those of the sign-in come first, because they name the person.
+// Identities returns all identities. Those of the sign-in come first, because they name the person. Its roles come last, so that
+// getting a role does not change the identity of a command that accepts any class.
 func (c Context) Identities() (all []Identity) {
+	var roles []Identity
 	if c.SignIn != nil {
 		for _, class := range c.SignIn.Classes {
-			all = append(all, Identity{Class: class})
+			if _, isRole := oidcid.RoleOf(class); isRole {
+				roles = append(roles, Identity{Class: class})
+			} else {
+				all = append(all, Identity{Class: class})
+			}
 		}
 	}
-	return append(all, c.Held...)
+	return slices.Concat(all, c.Held, roles)
 }
 
 // Pick returns an identity for the first pattern that has one. A pattern is a class, or a prefix that ends with a slash.

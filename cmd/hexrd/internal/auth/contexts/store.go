@@ -51,6 +51,12 @@ func root() (string, error) {
 	return filepath.Join(home, ".local", "state", "hexrd-contexts"), err
 }
 
+// LinksDir returns where the links from directories to contexts are stored. No context can have that name.
+func LinksDir() (string, error) {
+	dir, err := root()
+	return filepath.Join(dir, ".links"), err
+}
+
 // Names returns the names of all contexts, sorted.
 func Names() ([]string, error) {
 	dir, err := root()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/egress"
@@ -113,7 +114,11 @@ func (a *Access) CheckNames(shell environ.List, vars map[string]string) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("--env-names: secrets %w: %s. Import or put them, or comment out their lines", client.ErrNotFound, strings.Join(missing, ", "))
+		remedy := "Import or put them"
+		if caller.IsPersonAsAgent(a.roles[0].client) {
+			remedy = "Ask a provisioner to put them"
+		}
+		return fmt.Errorf("--env-names: secrets %w: %s. %s, or comment out their lines", client.ErrNotFound, strings.Join(missing, ", "), remedy)
 	}
 	if len(inherited) > 0 {
 		a.Say("not stored in hexrd, so inherited from the environment: %s", notice.ShortList(inherited))

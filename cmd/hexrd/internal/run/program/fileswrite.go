@@ -19,7 +19,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	secret, err := calls.Get(ctx, f.client, path)
+	secret, err := getForFile(ctx, f.client, path)
 	if err == nil && f.scopes != nil && secret.Scope != f.scopes[path] { // one role has got its own secret since the start
 		err = client.ErrNotFound
 	}
