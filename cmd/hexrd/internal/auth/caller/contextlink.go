@@ -34,10 +34,11 @@ func updateLinks(ctx context.Context, change func(devproject.Projects) devprojec
 
 // Link returns the link that applies in the working directory. Subdirectories inherit it as they do a project, and the nearer wins.
 func (w Workplace) Link() (_ devproject.Project, linked bool) {
-	if nearest := slices.Concat(w.Projects, w.Links).Nearest(w.Dir); len(nearest) > 0 && nearest[0].Context != "" {
-		return nearest[0], true
+	nearest := slices.Concat(w.Projects, w.Links).Nearest(w.Dir)
+	if len(nearest) == 0 || len(w.Projects.At(nearest[0].Path())) > 0 {
+		return devproject.Project{}, false
 	}
-	return devproject.Project{}, false
+	return nearest[0], true
 }
 
 // checkUnlinked refuses a command that would give a linked directory a project of the dev cluster.
