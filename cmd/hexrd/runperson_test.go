@@ -175,6 +175,9 @@ func TestRepositoryChoosesNoRole(t *testing.T) {
 	bob.want("cd shop; HEXR_CONTEXT=prod hexrd project link team/shop", exit.NotFound, "--context")
 	bob.want("cd shop; hexrd project link --context prod team/shop; "+run, 0, "acme.com/agent/team/shop/main")
 
+	bob.want("cd shop; hexrd run --as dev/mcp -- hexrd whoami", 0, "\nspiffe://[^/]+/agent/dev/mcp/main")
+	bob.want("cd shop; hexrd run --as dev/mcp --import /dev/null -- true", exit.Usage, "linked to the context prod")
+
 	// Without the link, the source names an agent of the dev cluster, whose project then rules out a link.
 	bob.want("cd shop; hexrd project forget; "+run, 0, "spiffe://[^/]+/agent/team/shop/writer")
 	advice := bob.want("cd shop; hexrd project link --context prod team/shop", exit.Usage, "hexrd project forget [^`]+")

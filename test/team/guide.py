@@ -131,7 +131,7 @@ def test_linked_run_logs_in_again_until_the_person_is_removed(team: Shell) -> No
     team.start("bob", on_laptop("bob", f"exec hexrd run --env-names .env.example -- sh -c {quote(calls)}"))
     team.expect("bob", "ready")
     assert call(team) == "works"
-    (register,) = re.findall("ssh .*", fenced("Set up the cluster", "console"))
+    (register,) = re.findall("ssh root@node1 .*", fenced("Set up the cluster", "console"))
     team(on_node(register) + " --replace --trust-unverified-email")  # which ends the SVIDs of all people
     team(f"hexrd {service_flags('keysync')} oidc sync --once")
     until("a new login", lambda: call(team) == "works")

@@ -1,8 +1,7 @@
 """Two roles of one agent read their own secrets with the SDK, and use the team's hidden key."""
 
-from openai import OpenAI
-
 from hexr import hexr_agent, vault
+from openai import OpenAI
 
 
 def work() -> str:

@@ -99,9 +99,9 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	if err != nil && cfg.UsesProject {
 		return c, err
 	}
-	if link, linked := w.Link(); linked && cfg.As == "" { // nobody should change the team's key by habit
-		c.advice = "This directory's link applies only to `hexrd run`: for the team's cluster, add --context " + link.Context + ". "
-		return c, nil
+	// Nobody should change the team's key by habit, or mean to and change the dev cluster's.
+	if link, linked := w.Link(); linked && cfg.As == "" && (cfg.UsesProject || cfg.Class == Writer) {
+		return c, exit.Usagef("this directory's link applies only to `hexrd run`. To use the team's cluster, add --context %s", link.Context)
 	}
 	inProject := cfg.UsesProject && len(w.Nearest()) > 0
 	if !inProject && cfg.Class != Console && cfg.As == "" {

@@ -22,7 +22,7 @@ type Program struct {
 	Flags  client.Config
 	Roles  []Role             // nil: the identities that Flags or variables name
 	Broker string             // the context's; it may be empty
-	Link   devproject.Project // zero, unless the directory's link applies. Its Agent has the roles of this run
+	Link   devproject.Project // see linkFor
 }
 
 // SignedIn reports whether the program has roles of the person who starts it.
@@ -38,15 +38,12 @@ func (cfg Config) ForProgram(ctx context.Context, identities []string, as string
 	if err != nil {
 		return p, err
 	}
-	if !FromFlags(cfg.Flags).Configured {
-		w, _ := LoadWorkplace() // a run in the dev cluster reports the error
-		if link, linked := w.Link(); linked && (in.Name == "" || in.Name == link.Context) {
-			if in, err = contexts.Load(link.Context); err != nil {
-				return p, ErrLinked(link, err.Error())
-			}
-			as = cmp.Or(as, link.Agent)
-			p.Link, p.Link.Agent = link, as
+	p.Link = cfg.linkFor(in)
+	if p.Link.Context != "" && (as == "" || AgentOf(as) == AgentOf(p.Link.Agent)) { // an MCP server's --as dev/mcp keeps its meaning
+		if in, err = contexts.Load(p.Link.Context); err != nil {
+			return p, ErrLinked(p.Link, err.Error())
 		}
+		as = cmp.Or(as, p.Link.Agent)
 	}
 	switch {
 	case in.Name == "":
@@ -65,6 +62,18 @@ func (cfg Config) ForProgram(ctx context.Context, identities []string, as string
 	}
 	p.Flags, p.Broker = withReachableAddrs(ctx, p.Flags), in.Broker
 	return p, nil
+}
+
+// linkFor returns the working directory's link, unless the user has named another cluster or an identity.
+func (cfg Config) linkFor(chosen contexts.Context) devproject.Project {
+	if FromFlags(cfg.Flags).Configured {
+		return devproject.Project{}
+	}
+	w, _ := LoadWorkplace() // a run in the dev cluster reports the error
+	if link, _ := w.Link(); chosen.Name == "" || chosen.Name == link.Context {
+		return link
+	}
+	return devproject.Project{}
 }
 
 // signedInRoles reads --as for a context. Only the cluster knows whether the person has those roles.
