@@ -152,7 +152,7 @@ func TestLinkAppliesOnlyToRun(t *testing.T) {
 	for _, command := range []string{"run --import /dev/null -- true", "run --sandbox -- true", "hide -- true", "project roles a", "project link dev/shop"} {
 		bob.want("cd shop; hexrd "+command, exit.Usage, "^hexrd: wrong usage: this directory is linked to the context prod")
 	}
-	for _, command := range []string{"put SETTING", "list", "ui", "import /dev/null"} {
+	for _, command := range []string{"put SETTING", "list", "import /dev/null"} {
 		bob.want("cd shop; echo v | hexrd "+command, exit.Usage, "applies only to `hexrd run`.*add --context prod")
 	}
 
