@@ -99,6 +99,10 @@ func (cfg Config) resolve(ctx context.Context) (Caller, error) {
 	if err != nil && cfg.UsesProject {
 		return c, err
 	}
+	// Nobody should change the team's key by habit, or mean to and change the dev cluster's.
+	if link, linked := w.Link(); linked && cfg.As == "" && (cfg.UsesProject || cfg.Class == Writer) {
+		return c, exit.Usagef("this directory's link applies only to `hexrd run`. To use the team's cluster, add --context %s", link.Context)
+	}
 	inProject := cfg.UsesProject && len(w.Nearest()) > 0
 	if !inProject && cfg.Class != Console && cfg.As == "" {
 		return cfg.withoutProject(ctx, w)
