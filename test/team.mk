@@ -15,5 +15,5 @@ bench-team: build $(TEAM)/installed $(OIDC_SERVER)/installed ## Compare a local 
 $(TEAM)/installed: test/team.mk
 	$(PYTHON) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --no-compile 'pytest>=8,<10' \
-		'h2>=4,<5' openai==3.77.0 datadog-api-client==2.62.0
+		'h2>=4,<5' openai==3.77.0 datadog-api-client==2.62.0 websockets==17.4
 	touch $@

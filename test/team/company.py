@@ -1,9 +1,13 @@
 """Two networks with one cable between them. The company's has everything, and the runner's has only a CI job."""
 
 import json
+import os
 import re
 import secrets
+import signal
+import tempfile
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from shlex import quote
 from urllib.parse import urlencode
@@ -69,6 +73,25 @@ def start_broker(sh: Shell, name: str, identity: str, listen: str) -> None:
     sh.start(name, f"hexrd {identity} broker {listen} $UPSTREAM")
     until(name, lambda: sh.attempt(f"hexrd broker --check {listen}").returncode == 0 or sh.running[name].poll() is not None)
     assert sh.running[name].poll() is None, sh.log(name)
+
+
+@contextmanager
+def postgres(sh: Shell) -> Iterator[str]:
+    """Starts PostgreSQL, and returns its administrator's psql command."""
+    with tempfile.TemporaryDirectory(prefix="pg") as data:
+        owner = ""
+        sh(f"cp tls.pem {data}/server.crt && install -m 600 tls.key {data}/server.key")
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root, and the checkout may be in a private directory
+            owner = "setpriv --reuid 65534 --regid 65534 --clear-groups --securebits +no_setuid_fixup"
+            owner += " --inh-caps +dac_override --ambient-caps +dac_override"
+            sh(f"chown -R 65534:65534 {data}")
+        sh(f"{owner} initdb --no-sync --auth-host scram-sha-256 --username postgres {data}/db")
+        tls = f"--ssl=on --ssl_cert_file={data}/server.crt --ssl_key_file={data}/server.key"
+        sh.start("postgres", f"{owner} postgres -F -D {data}/db -k {data} -h 127.0.0.1 -p ${{DB#*:}} {tls}")
+        sh.expect("postgres", "ready to accept connections")
+        yield f"psql -h {Path(data)} -p ${{DB#*:}} -U postgres -Atc"
+        with sh.running.pop("postgres") as server:
+            server.send_signal(signal.SIGINT)  # unlike SIGTERM, it does not wait for running queries
 
 
 def admit_pipeline(sh: Shell) -> None:

@@ -6,19 +6,21 @@ test/machines covers SSH and systemd. Here, the page's commands for other machin
 import json
 import os
 import re
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from shlex import quote
 
 import pytest
-from company import KEYS
+from company import KEYS, postgres
 from nodes import start_nodes, temporary_shell
 from shell import Shell, until
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
 PAGE = (ROOT / "docs/team.md").read_text().replace("acme.com", "acme.test").replace("/media/offline/", "")
-UPSTREAM = "--connect-to api.openai.com:443=$SERVICES --upstream-ca tls.pem --private 127.0.0.1/32"
+ROUTES = "api.openai.com:443=$SERVICES,live.acme.test:443=$LIVE,db.acme.test:5432=$DB"
+UPSTREAM = f"--connect-to {ROUTES} --upstream-ca tls.pem --private 127.0.0.1/32"
 DENIED = 4
 
 
@@ -63,7 +65,7 @@ def start_outside_world(sh: Shell) -> None:
     sh("mount --bind hosts /etc/hosts")
     sh(
         "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test"
-        " -addext subjectAltName=DNS:api.openai.com,DNS:id.acme.test"
+        " -addext subjectAltName=DNS:api.openai.com,DNS:id.acme.test,DNS:live.acme.test,DNS:db.acme.test"
     )
     sh.env["SSL_CERT_FILE"] = str(sh.directory / "tls.pem")
     sh.start("services", 'node "$HERE/services.cjs" ${SERVICES#*:}')
@@ -80,7 +82,7 @@ def start_outside_world(sh: Shell) -> None:
 @pytest.fixture(scope="module")
 def team() -> Iterator[Shell]:
     """Has followed the page from an empty cluster to Bob's first call."""
-    with temporary_shell(HERE, "SERVICES") as sh:
+    with temporary_shell(HERE, "SERVICES", "LIVE", "DB") as sh:
         start_outside_world(sh)
         sh.env["N1"] = "127.0.0.1:7443"
         start_nodes(sh, keysync="/hexr/keysync/keysync", audit="/hexr/auditor/ben")
@@ -116,6 +118,42 @@ def test_sdk_keeps_the_roles_apart(team: Shell) -> None:
         )
     run = "hexrd --context prod run --as team/shop/researcher,team/shop/writer -- python $HERE/roles.py"
     assert team(on_laptop("bob", run)) == "of-researcher []\nof-writer []\nhttps://staging.acme.test\n"
+
+
+def test_removal_ends_a_websocket_and_a_database_session(team: Shell) -> None:
+    """Bob has the same role as Eve, and keeps his connection."""
+    team("mkdir -p homes/eve/shop && cp ca.pem homes/eve/shop")
+    team("hexrd --context prod user add eve@acme.test --agent team/shop")
+    team(on_laptop("eve", "hexrd login prod --addr node1:7443 --bundle ca.pem --broker tls://broker.acme.test:7444"))
+    for name, key, binding in (
+        ("LIVE_KEY", "OPENAI_API_KEY", "custom --to https://live.acme.test --header 'Authorization: Bearer {}'"),
+        ("DATABASE_URL", "DATABASE_URL", "postgres --to postgresql://shop@db.acme.test/postgres"),
+    ):
+        team(on_laptop("ann", f"printf %s {KEYS[key]} | hexrd --context prod put {name} --agent team/shop --broker {binding}"))
+    team.start("live", '"$PYTHON" "$HERE/live.py" ${LIVE#*:}')
+    team.expect("live", "listening")
+    run = "exec hexrd --context prod run --as team/shop --env URL=DATABASE_URL --env LIVE_KEY=LIVE_KEY --"
+    with postgres(team) as administer:
+        team(f"{administer} \"create role shop login password '{KEYS['DATABASE_URL']}'\"")
+        sleeping = f"{administer} \"select count(*) from pg_stat_activity where wait_event = 'PgSleep'\""
+        for person in ("bob", "eve"):
+            team.start(f"{person}-socket", on_laptop(person, f"{run} python $HERE/live.py client"))
+            team.start(f"{person}-query", on_laptop(person, f"""{run} sh -c 'exec psql "$URL" -c "select pg_sleep(600)"'"""))
+            team.expect(f"{person}-socket", "welcome")
+        until("both queries", lambda: team(sleeping) == "2\n")
+
+        team("hexrd --context prod user remove eve@acme.test")
+        removed = time.monotonic()
+        team.expect("eve-socket", "the connection was closed")
+        team.expect("live", "the client has left")
+        team.expect("eve-query", "UNKNOWN_IDENTITY")
+        until("the end of Eve's query on the server", lambda: team(sleeping) == "1\n")
+        print(f"Eve's connections had closed {time.monotonic() - removed:.1f} s after her removal")
+        assert team.log("live").count("the client has left") == 1
+        assert team.running["bob-socket"].poll() is None
+        for name in ("bob-socket", "bob-query"):
+            with team.running.pop(name) as program:
+                program.terminate()
 
 
 def test_link_refuses_restore_at_a_terminal(team: Shell) -> None:

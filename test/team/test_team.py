@@ -1,14 +1,11 @@
 """A CI job uses a team's keys through a broker on the network, as docs/login.md describes it."""
 
 import json
-import os
 import shutil
-import tempfile
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
-from company import BROKER, KEYS, keys_on_runner, on_runner, put, runner_processes, start_broker
+from company import BROKER, KEYS, keys_on_runner, on_runner, postgres, put, runner_processes, start_broker
 from shell import LIMIT, Shell, until
 
 USAGE = 2
@@ -129,21 +126,8 @@ def test_roles_with_a_workload_api(sh: Shell) -> None:
 
 @pytest.fixture
 def database(sh: Shell) -> Iterator[str]:
-    """Starts PostgreSQL, and returns its administrator's psql command."""
-    with tempfile.TemporaryDirectory(prefix="pg") as data:
-        owner = ""
-        sh(f"cp tls.pem {data}/server.crt && install -m 600 tls.key {data}/server.key")
-        if os.geteuid() == 0:  # PostgreSQL refuses to run as root, and the checkout may be in a private directory
-            owner = "setpriv --reuid 65534 --regid 65534 --clear-groups --securebits +no_setuid_fixup"
-            owner += " --inh-caps +dac_override --ambient-caps +dac_override"
-            sh(f"chown -R 65534:65534 {data}")
-        sh(f"{owner} initdb --no-sync --auth-host scram-sha-256 --username postgres {data}/db")
-        tls = f"--ssl=on --ssl_cert_file={data}/server.crt --ssl_key_file={data}/server.key"
-        sh.start("postgres", f"{owner} postgres -F -D {data}/db -k {data} -h 127.0.0.1 -p ${{DB#*:}} {tls}")
-        sh.expect("postgres", "ready to accept connections")
-        yield f"psql -h {Path(data)} -p ${{DB#*:}} -U postgres -Atc"
-        with sh.running.pop("postgres") as server:
-            server.terminate()
+    with postgres(sh) as administer:
+        yield administer
 
 
 def test_query_can_be_cancelled(sh: Shell, database: str) -> None:
