@@ -59,6 +59,20 @@ func TestStartingNodeIsNoQuorum(t *testing.T) {
 	}
 }
 
+// TestRemovalAsksForFreshReports: n2 was well a moment ago. That report must not allow a removal now that n2 is down.
+func TestRemovalAsksForFreshReports(t *testing.T) {
+	t.Parallel()
+	roles := map[string]string{"n2": "follower"}
+	n1 := serviceOf(&voters{ids: []string{"n1", "n2", "n3"}}, roles)
+	if _, err := n1.CheckRemoval(t.Context(), "n3"); err != nil {
+		t.Fatal(err)
+	}
+	delete(roles, "n2")
+	if _, err := n1.CheckRemoval(t.Context(), "n3"); err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
+		t.Error(err)
+	}
+}
+
 // TestRepeatedRemovalLeavesAQuorum: n2 logged the removal of n1, and died before it told raft. The operator tries again.
 func TestRepeatedRemovalLeavesAQuorum(t *testing.T) {
 	t.Parallel()
