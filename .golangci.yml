@@ -73,13 +73,19 @@ linters:
         raftlog:
           files: ["**/node/raftlog/*.go"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/node/raftlog/, github.com/hexrdev/hexrd/node/internal/disktime, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/node/raftlog/, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "raftlog imports seal and disktime"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "raftlog imports seal"}
         succession:
-          files: ["**/node/internal/succession/*.go", "**/node/internal/disktime/*.go", "!$test"]
+          files: ["**/node/internal/succession/*.go", "**/internal/disktime/*.go", "!$test"]
           list-mode: strict
-          allow: [cmp, slices, time, github.com/hexrdev/hexrd/internal/clockskew, github.com/hexrdev/hexrd/node/internal/disktime]
+          allow: [cmp, slices, time, github.com/hexrdev/hexrd/internal/clockskew, github.com/hexrdev/hexrd/internal/disktime, github.com/hexrdev/hexrd/internal/vitals]
+        vitals:
+          files: ["**/internal/vitals/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/cluster/clusterpb, github.com/hexrdev/hexrd/fsm/fsmpb, github.com/hexrdev/hexrd/internal/]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd, desc: "vitals is below node and server, and imports only their messages"}
         cluster:
           files: ["**/cluster/*.go"]
           list-mode: lax
@@ -98,6 +104,10 @@ linters:
           allow: [github.com/hexrdev/hexrd/server/unseal, github.com/hexrdev/hexrd/server/internal/standing, github.com/hexrdev/hexrd/cluster, github.com/hexrdev/hexrd/node, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "server connects its parts to each other, to api and to identity"}
+        fresh reports:
+          files: ["**/server/membership/*.go", "**/server/internal/standing/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd/internal/vitals, desc: "a change of the members asks for fresh reports, and never reads the table"}
         client:
           files: ["**/client/*.go", "!$test"]
           list-mode: lax

@@ -49,13 +49,13 @@ func TestPauseWaitsForTheEntryThatRaftStores(t *testing.T) {
 	t.Parallel()
 	g := newSickGroup(t, 3)
 	n1 := g.node("n1")
-	before := n1.Status().LastIndex
+	before := n1.Report().LastIndex
 	g.disks["n1"].slow.Store(true)
 	n1.raft.Load().Barrier(0) // returns once raft's main loop has the request
 	resume, err := n1.appends.pause(t.Context(), patience)
 	g.must(err)
 	defer resume()
-	if n1.Status().LastIndex == before {
+	if n1.Report().LastIndex == before {
 		t.Error("the log can still grow during the pause")
 	}
 }
@@ -73,9 +73,9 @@ func TestWaitingChangesHoldUpNoAccess(t *testing.T) {
 	if n1.appends.currentTurn() != 0 {
 		t.Error("a waiting change counts as the entry in progress")
 	}
-	last := n1.Status().LastIndex
+	last := n1.Report().LastIndex
 	read := inBackground(func() error { return g.get(n1, "k") })
-	g.until("the read to enter the log", func() bool { return n1.Status().LastIndex > last })
+	g.until("the read to enter the log", func() bool { return n1.Report().LastIndex > last })
 	heal()
 	for _, done := range append(changes, read) {
 		g.must(<-done)

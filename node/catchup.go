@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -28,10 +29,6 @@ type catchUp struct {
 
 	warnedIn uint64 // the last term whose leader was logged as damaged; only run uses it
 }
-
-// CaughtUp reports whether this node's store has caught up with the leader's, and has not fallen behind again. The store may still
-// be seconds behind, so this does not say that the node has any given entry.
-func (n *Node) CaughtUp() bool { return n.catchUp.done.Load() }
 
 // run keeps checking, because a node can get stuck under one leader. It checks at once with a new leader, because a node that had
 // none may have been cut off. The earlier result holds meanwhile, so that an election does not take every node out of its load balancer.
@@ -66,22 +63,22 @@ func (c *catchUp) check(ctx context.Context) bool {
 	c.done.Store(c.store.WaitApplied(ctx, leader.Applied) == nil)
 	if !c.done.Load() && leader.CannotSendSnapshot && leader.Term != c.warnedIn {
 		c.warnedIn = leader.Term
-		c.log.Error("this node is behind, and the leader is too damaged to send a snapshot; if no other voter takes over, "+seeDamagedNode, "leader", leader.ID)
+		c.log.Error("this node is behind, and the leader is too damaged to send a snapshot; if no other voter takes over, "+seeDamagedNode, "leader", leader.Id)
 	}
 	return c.done.Load()
 }
 
 // askLeader returns how far the leader has applied the log, once the leader has caught up itself.
-func (c *catchUp) askLeader(ctx context.Context) (status PeerStatus, known bool) {
+func (c *catchUp) askLeader(ctx context.Context) (status *vitals.Report, known bool) {
 	id, addr := c.members.Leader()
 	switch id {
 	case "":
-		return PeerStatus{}, false
+		return nil, false
 	case c.members.self:
 		ctx, cancel := context.WithTimeout(ctx, configTimeout)
 		defer cancel()
 		known = c.done.Load() || c.members.CatchUp(ctx) == nil
-		return PeerStatus{Applied: c.store.State().Index}, known
+		return &vitals.Report{Applied: c.store.State().Index}, known
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

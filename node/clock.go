@@ -10,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/clockskew"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // MaxClockOffset is how far a node's clock may be from the others'.
@@ -129,8 +130,8 @@ func (c *leaderClock) time(ctx context.Context, handedBack bool) (time.Time, err
 	if handedBack {
 		c.forgetFaster()
 	}
-	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
-		c.record(s.GetId(), status.Time)
+	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status *vitals.Report) bool {
+		c.record(s.GetId(), status.GetNodeTime())
 		return c.isConfirmed(others, majority)
 	})
 	return c.check(others, majority)

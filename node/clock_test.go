@@ -96,7 +96,7 @@ func TestSuccessorHasARightClock(t *testing.T) {
 	t.Parallel()
 	g := newSickGroup(t, 5)
 	for _, id := range []string{"n3", "n4", "n5"} {
-		g.disks[id].shortage.Store(1)
+		g.disks[id].leave(4)
 	}
 	for _, off := range []time.Duration{time.Minute, -time.Minute} {
 		g.shift(off, "n1", "n2")

@@ -134,7 +134,7 @@ func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
 	t.Parallel()
 	g := three(t, Limits{})
 	g.until("n1 to know that n3 votes", func() bool { return g.node("n1").find("n3").GetVoter() })
-	term := g.leader().Status().Term + 100
+	term := g.leader().Report().Term + 100
 	for _, self := range []raft.ServerID{"n2", "n3"} {
 		via := g.node(string(self)).raft.Load().Transport
 		var vote raft.RequestVoteResponse

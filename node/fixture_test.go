@@ -19,6 +19,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -39,8 +40,8 @@ type group struct {
 	auditKey    []byte
 	opened      func(*Node)            // is called between Open and Start; nil: nothing is
 	receives    func()                 // is called while a node receives a snapshot; nil: nothing is
-	spare       func() int64           // Config.SpareBytes
-	free        atomic.Pointer[uint64] // PeerStatus.FreeBytes
+	spare       uint64                 // what a node's disk can hold before it is low; 0: plenty
+	free        atomic.Pointer[uint64] // what every node reports as its free space
 
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
@@ -107,8 +108,11 @@ func (g *group) config(id string, joining bool) Config {
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
 		Stream: w, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
-		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse, SpareBytes: g.spare,
+		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
+	}
+	if g.spare > 0 {
+		c.Vitals = vitals.NewOwn(func() (free, total uint64) { return 5<<30 + g.spare, 100 << 30 }, c.Logger)
 	}
 	c.Timers.LateAnswer = g.late
 	if g.receives != nil {
@@ -161,7 +165,7 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 	if bootstrap {
 		// Raft would wait for its timer.
 		g.must(n.raft.Load().StartElection(id, c.Address))
-		g.until("the cluster to begin", func() bool { return n.Leads() && n.CaughtUp() }) // which appends an entry
+		g.until("the cluster to begin", func() bool { return n.Leads() && !n.Report().CatchingUp }) // which appends an entry
 	}
 	return n
 }
@@ -201,8 +205,8 @@ func (g *group) steady() *group {
 	g.timers.Heartbeat, g.timers.Election, g.timers.Lease = 2*patience, 2*patience, 2*patience
 	g.voters()
 	g.until("all nodes to have the whole log", func() bool {
-		last := g.node("n1").Status().LastIndex
-		return g.node("n2").Status().LastIndex >= last && g.node("n3").Status().LastIndex >= last
+		last := g.node("n1").Report().LastIndex
+		return g.node("n2").Report().LastIndex >= last && g.node("n3").Report().LastIndex >= last
 	})
 	return g
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
 
@@ -16,10 +17,10 @@ import (
 // staleTable answers a node's regular polls. It says that every member is a perfect successor, and knows no mark. Only n3 is full.
 type staleTable struct{ Peers }
 
-func (staleTable) Status(_ context.Context, id, _ string) (PeerStatus, error) {
-	status := PeerStatus{ID: id, LastIndex: math.MaxUint64}
+func (staleTable) Status(_ context.Context, id, _ string) (*vitals.Report, error) {
+	status := &vitals.Report{Id: id, LastIndex: math.MaxUint64}
 	if id == "n3" {
-		status.Shortage = 1
+		status.Disk = 2
 	}
 	return status, nil
 }
@@ -30,7 +31,7 @@ func withStaleTable(n *Node) { n.survey.peers.Peers = staleTable{} }
 func newStaleGroup(t *testing.T) sickGroup {
 	t.Helper()
 	g := newSickGroup(t, 3, withStaleTable)
-	g.disks["n2"].shortage.Store(1)
+	g.disks["n2"].leave(4)
 	g.until("the table to fill", func() bool { return len(g.node("n1").survey.latestAnswers()) == 2 })
 	return g
 }
@@ -55,7 +56,7 @@ func TestTransferChecksItsSuccessorByFreshReports(t *testing.T) {
 	g := newStaleGroup(t)
 	g.block("n2")
 	n1 := g.node("n1")
-	own := leadership{n1.raft.Load(), n1.Status().Term}
+	own := leadership{n1.raft.Load(), n1.Report().Term}
 	if err := n1.awaitLog(t.Context(), stepTimeout, own, n1.find("n2")); !errors.Is(err, errNotHandedOver) {
 		t.Errorf("n2 lacks an entry, but the wait for it returned %v", err)
 	}
@@ -68,7 +69,7 @@ func TestRollbackCheckAsksForFreshReports(t *testing.T) {
 	g.stop("n3")
 	copyDir(t, dir, backup)
 	g.must(g.put(g.node("n1"), "k"))
-	index := g.node("n1").Status().LastIndex
+	index := g.node("n1").Report().LastIndex
 	n3 := g.start("n3", false, false)
 	g.until("n1 to know that n3 has the put", func() bool {
 		g.must(g.get(n3, "k"))

@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
@@ -40,7 +41,7 @@ func notHandedOver(why string) error {
 type handover struct {
 	members *members
 	peers   peers
-	own     func() succession.Voter
+	own     func() *vitals.Report
 }
 
 // leadership is one term in which this node leads.
@@ -105,7 +106,7 @@ func (h *handover) transfer(ctx context.Context, own leadership, id string) erro
 // successor returns the voter with that ID. If the ID is empty, it returns the best voter that answers.
 func (h *handover) successor(ctx context.Context, id string) (*fsmpb.Server, error) {
 	if id == "" {
-		id = succession.Best(h.askVoters(ctx)).ID
+		id = succession.Best(h.askVoters(ctx))
 	}
 	if id == "" {
 		return nil, notHandedOver("no other voter is reachable")
@@ -138,10 +139,10 @@ func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, own lead
 	index, why := own.raft.LastIndex(), "is unreachable; start it, or choose another voter"
 	for {
 		status, err := h.peers.Status(ctx, to.GetId(), to.GetAddress())
-		if own.isOver() || status.Term > own.term { // a leader that waits for its disk may not know of a newer term yet
+		if own.isOver() || status.GetTerm() > own.term { // a leader that waits for its disk may not know of a newer term yet
 			return refusal.NoLeader
 		}
-		if err == nil && status.LastIndex >= index {
+		if err == nil && status.GetLastIndex() >= index {
 			return nil
 		}
 		if err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testpace"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // TestTransferToWhoIsDown: the leader says so, as often as it is asked, and goes on leading.
@@ -40,7 +41,7 @@ func TestSuccessorDies(t *testing.T) {
 	g := newGroup(t).steady()
 	leader, dies := g.leader(), g.follower()
 	g.must(g.put(leader, "k"))
-	g.until("the successor to have all", func() bool { return dies.Status().LastIndex == leader.Status().LastIndex })
+	g.until("the successor to have all", func() bool { return dies.Report().LastIndex == leader.Report().LastIndex })
 	g.mu.Lock()
 	g.loses = func(from, addr string) bool { return from == leader.cfg.ID && addr == dies.cfg.Address }
 	g.mu.Unlock()
@@ -53,16 +54,18 @@ func TestSuccessorDies(t *testing.T) {
 // watchedPeers lets a test act each time that a hand-over has asked a voter, and change the answer.
 type watchedPeers struct {
 	Peers
-	asked func(*PeerStatus)
+	asked func(*vitals.Report)
 }
 
-func (p watchedPeers) Status(ctx context.Context, id, addr string) (PeerStatus, error) {
+func (p watchedPeers) Status(ctx context.Context, id, addr string) (*vitals.Report, error) {
 	status, err := p.Peers.Status(ctx, id, addr)
-	p.asked(&status)
+	if err == nil {
+		p.asked(status)
+	}
 	return status, err
 }
 
-func watchHandOver(n *Node, asked func(*PeerStatus)) *handover {
+func watchHandOver(n *Node, asked func(*vitals.Report)) *handover {
 	h := *n.handover
 	h.peers.Peers = watchedPeers{h.peers.Peers, asked}
 	return &h
@@ -80,12 +83,12 @@ func briefly(t *testing.T, call func(context.Context) error) error {
 func (g *group) expectLeader(id string, term uint64) {
 	g.t.Helper()
 	g.until("all voters to follow one leader", func() bool {
-		n1, n2, n3 := g.node("n1").Status(), g.node("n2").Status(), g.node("n3").Status()
-		return n1.Term >= term && n1.LeaderID != "" && n1.LeaderID == n2.LeaderID && n1.LeaderID == n3.LeaderID
+		n1, n2, n3 := g.node("n1").Report(), g.node("n2").Report(), g.node("n3").Report()
+		return n1.Term >= term && n1.Leader != "" && n1.Leader == n2.Leader && n1.Leader == n3.Leader
 	})
 	g.must(g.get(g.node("n3"), "k"))
-	if got := g.node("n3").Status(); got.LeaderID != id || got.Term != term {
-		g.t.Errorf("%s leads in term %d, want %s in term %d", got.LeaderID, got.Term, id, term)
+	if got := g.node("n3").Report(); got.Leader != id || got.Term != term {
+		g.t.Errorf("%s leads in term %d, want %s in term %d", got.Leader, got.Term, id, term)
 	}
 }
 
@@ -94,8 +97,8 @@ func TestHandOverHoldsBackEveryAppend(t *testing.T) {
 	t.Parallel()
 	g := newSickGroup(t, 3)
 	n1 := g.node("n1")
-	before, questions := n1.Status(), 0
-	h := watchHandOver(n1, func(*PeerStatus) {
+	before, questions := n1.Report(), 0
+	h := watchHandOver(n1, func(*vitals.Report) {
 		if questions++; questions != 2 { // the first one comes before the pause
 			return
 		}
@@ -106,7 +109,7 @@ func TestHandOverHoldsBackEveryAppend(t *testing.T) {
 			"a new address": func(ctx context.Context) error { return n1.UpdateAddress(ctx, "n3", g.addrs["n3"]) },
 			"a removal":     func(ctx context.Context) error { return n1.RemoveServer(ctx, "n3") },
 		} {
-			if err := briefly(t, call); err == nil || n1.Status().LastIndex != before.LastIndex {
+			if err := briefly(t, call); err == nil || n1.Report().LastIndex != before.LastIndex {
 				t.Fatalf("%s entered the log during the hand-over: %v", name, err)
 			}
 		}
@@ -125,7 +128,7 @@ func TestFormerLeaderStartsNoElection(t *testing.T) {
 			t.Parallel()
 			g := newSickGroup(t, 3)
 			n1 := g.node("n1")
-			term := n1.Status().Term
+			term := n1.Report().Term
 			other := sync.OnceFunc(func() {
 				changed := n1.leaderChanged.Next()
 				if err := n1.raft.Load().StartElection("n2", g.addrs["n2"]); err != nil {
@@ -134,7 +137,7 @@ func TestFormerLeaderStartsNoElection(t *testing.T) {
 				}
 				<-changed
 			})
-			h := watchHandOver(n1, func(status *PeerStatus) {
+			h := watchHandOver(n1, func(status *vitals.Report) {
 				other()
 				status.Term = 0 // as in an answer from before that election
 			})
@@ -152,9 +155,9 @@ func TestRemovedSuccessorStartsNoElection(t *testing.T) {
 	g := newSickGroup(t, 3)
 	n1 := g.node("n1")
 	remove := sync.OnceFunc(func() { g.must(n1.RemoveServer(t.Context(), "n2")) })
-	h := watchHandOver(n1, func(status *PeerStatus) {
+	h := watchHandOver(n1, func(status *vitals.Report) {
 		remove()
-		status.LastIndex = n1.Status().LastIndex
+		status.LastIndex = n1.Report().LastIndex
 	})
 	if err := h.Transfer(t.Context(), "n2"); err == nil || !strings.Contains(err.Error(), "n2 is not a voter") {
 		t.Errorf("the transfer returned %v", err)
@@ -166,8 +169,8 @@ func TestUnawareFormerLeaderStartsNoElection(t *testing.T) {
 	t.Parallel()
 	g := newSickGroup(t, 3)
 	n1 := g.node("n1")
-	term := n1.Status().Term
-	h := watchHandOver(n1, func(status *PeerStatus) { status.Term++ })
+	term := n1.Report().Term
+	h := watchHandOver(n1, func(status *vitals.Report) { status.Term++ })
 	if err := h.Transfer(t.Context(), "n2"); !errors.Is(err, refusal.NoLeader) {
 		t.Fatalf("the transfer returned %v", err)
 	}

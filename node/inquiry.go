@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
 
@@ -22,7 +23,7 @@ func newInquiry(p peers) *inquiry {
 }
 
 // ask asks each voter that has no open question.
-func (q *inquiry) ask(voters []*fsmpb.Server, leader succession.Voter) {
+func (q *inquiry) ask(voters []*fsmpb.Server, leader *vitals.Report) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, s := range voters {

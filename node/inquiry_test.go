@@ -10,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
 
@@ -19,12 +20,12 @@ type hungN2 struct {
 	asked atomic.Int64
 }
 
-func (p *hungN2) Status(ctx context.Context, id, _ string) (PeerStatus, error) {
+func (p *hungN2) Status(ctx context.Context, id, _ string) (*vitals.Report, error) {
 	if id == "n2" {
 		p.asked.Add(1)
 		<-ctx.Done()
 	}
-	return PeerStatus{ID: id}, ctx.Err()
+	return &vitals.Report{Id: id}, ctx.Err()
 }
 
 func TestHungVoterDelaysNoOtherAnswer(t *testing.T) {
@@ -32,9 +33,9 @@ func TestHungVoterDelaysNoOtherAnswer(t *testing.T) {
 		others, voters := &hungN2{}, []*fsmpb.Server{{Id: "n2"}, {Id: "n3"}}
 		q := newInquiry(peers{others, tasks.New(slog.New(slog.DiscardHandler), func() {})})
 		for index := range uint64(3) {
-			q.ask(voters, succession.Voter{LastIndex: index})
+			q.ask(voters, &vitals.Report{LastIndex: index})
 			time.Sleep(succession.Tick)
-			if answers, askedAll := q.answers(voters); len(answers) != 1 || answers[0].Leader.LastIndex != index || askedAll {
+			if answers, askedAll := q.answers(voters); len(answers) != 1 || answers[0].Asker.LastIndex != index || askedAll {
 				t.Errorf("after question %d: %+v; asked all: %t", index, answers, askedAll)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -18,29 +19,14 @@ const (
 	failingAfter = 3
 )
 
-// Integrity is what a node has learned about its own files since it started.
-type Integrity struct {
-	// Damaged names up to ten files in which a scrub, a read, a compaction, a backup or a snapshot found damage. A file stays here
-	// until a whole scrub has passed without finding it, and the live MANIFEST until a backup or a snapshot has copied it.
-	Damaged []string
-	// Scrubbed is when the last complete scrub began, or zero if there was none.
-	Scrubbed time.Time
-	// SnapshotsFailing means that the last three snapshots of the store failed, so the raft log keeps growing.
-	SnapshotsFailing bool
-	// CannotSendSnapshot means that a backup or an outgoing snapshot met unreadable rows in the store's own tables. It lasts
-	// until a scrub is clean, and the node makes no backups meanwhile.
-	CannotSendSnapshot bool
-}
-
-// Integrity reads no file.
-func (n *Node) Integrity() Integrity {
-	i := n.findings.report()
-	i.SnapshotsFailing = n.snapshots.failures.Load() >= failingAfter
-	if n.store.ManifestIsDamaged() && !slices.Contains(i.Damaged, store.Manifest) {
-		i.Damaged = slices.Insert(i.Damaged, 0, store.Manifest)
+// describeFiles writes into a report what the node has learned about its files. It reads none of them.
+func (n *Node) describeFiles(r *vitals.Report) {
+	n.findings.describe(r)
+	r.SnapshotsFailing = n.snapshots.failures.Load() >= failingAfter
+	if n.store.ManifestIsDamaged() && !slices.Contains(r.DamagedFiles, store.Manifest) {
+		r.DamagedFiles = slices.Insert(r.DamagedFiles, 0, store.Manifest)
 	}
-	i.Damaged = i.Damaged[:min(len(i.Damaged), maxNamedFiles)]
-	return i
+	r.DamagedFiles = r.DamagedFiles[:min(len(r.DamagedFiles), maxNamedFiles)]
 }
 
 // findings remembers which of this node's files are damaged. Safe for concurrent use.
@@ -51,8 +37,8 @@ type findings struct {
 
 	mu         sync.Mutex
 	lastSeen   map[string]time.Time // by file
-	scrubbed   time.Time
-	unreadable bool // see Integrity.CannotSendSnapshot
+	scrubbed   int64                // when the last complete scrub began, in Unix nanoseconds; 0: there was none
+	unreadable bool                 // a backup or an outgoing snapshot met unreadable rows, and no scrub was clean since
 }
 
 func newFindings(log *slog.Logger) *findings {
@@ -74,7 +60,7 @@ func (f *findings) add(file string, cause error) {
 func (f *findings) scrubEnded(began time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.scrubbed = began
+	f.scrubbed = began.UnixNano()
 	maps.DeleteFunc(f.lastSeen, func(_ string, seen time.Time) bool { return seen.Before(began) })
 	f.unreadable = f.unreadable && len(f.lastSeen) > 0
 }
@@ -85,14 +71,10 @@ func (f *findings) noteUnreadable() {
 	f.unreadable = true
 }
 
-func (f *findings) hasUnreadableRows() bool {
+func (f *findings) describe(r *vitals.Report) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.unreadable
-}
-
-func (f *findings) report() Integrity {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return Integrity{Damaged: slices.Sorted(maps.Keys(f.lastSeen)), Scrubbed: f.scrubbed, CannotSendSnapshot: f.unreadable}
+	r.DamagedFiles = slices.Sorted(maps.Keys(f.lastSeen))
+	r.ScrubbedAt = f.scrubbed
+	r.CannotSendSnapshot = f.unreadable
 }

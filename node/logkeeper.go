@@ -43,7 +43,7 @@ func (k logKeeper) firstKept() uint64 {
 	if r == nil || err != nil || len(segments) == 0 {
 		return 0 // everything stays, and run tries again
 	}
-	return firstAffordable(k.lowestMark(), r.FirstInTransfer(), segments, int64(k.store.Size()), k.cfg.SpareBytes())
+	return firstAffordable(k.lowestMark(), r.FirstInTransfer(), segments, int64(k.store.Size()), k.cfg.Vitals.Disk.SpareBytes())
 }
 
 // lowestMark returns how far the log of every other member is known to reach. Marks are replicated, so each node knows them, also
@@ -99,7 +99,7 @@ func (k logKeeper) guardDisk(ctx context.Context) {
 
 // crowdsDisk reports whether the disk is short, and a snapshot would free a segment.
 func (k logKeeper) crowdsDisk() bool {
-	if k.cfg.SpareBytes() >= newLogBytes {
+	if k.cfg.Vitals.Disk.SpareBytes() >= newLogBytes {
 		return false
 	}
 	first, err1 := k.raftLog.FirstIndex()

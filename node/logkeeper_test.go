@@ -39,7 +39,7 @@ func TestAbsentMemberNeedsNoSnapshot(t *testing.T) {
 	g := three(t, Limits{TrailingEntries: shortLog, SnapshotInterval: 100 * time.Millisecond})
 	g.must(g.put(g.node("n3"), "k"))
 	g.agree()
-	left := g.node("n3").Status().LastIndex
+	left := g.node("n3").Report().LastIndex
 	g.stop("n3")
 	g.outrun()
 	g.stop("n2")
@@ -61,7 +61,7 @@ func TestAbsentMemberNeedsNoSnapshot(t *testing.T) {
 	for _, n := range g.nodes {
 		g.must(g.get(n, "k")) // which reports its mark
 	}
-	g.until("the entries to be dropped", func() bool { return g.node("n1").Status().FirstIndex > left && n2.Status().FirstIndex > left })
+	g.until("the entries to be dropped", func() bool { return g.node("n1").FirstIndex() > left && n2.FirstIndex() > left })
 }
 
 // fillSegment returns where the log's two segments begin.
@@ -87,12 +87,12 @@ func TestShortDiskIsCompactedEarly(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
-	g.limit, g.spare = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}, func() int64 { return raftlog.SegmentSize }
+	g.limit, g.spare = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}, raftlog.SegmentSize
 	leader := g.start("n1", true, false)
 	segments := g.fillSegment(leader)
 	g.must(g.put(leader, "a"))
 	g.must(g.put(leader, "b"))
-	g.until("the full segment to be dropped", func() bool { return leader.Status().FirstIndex >= segments[1] })
+	g.until("the full segment to be dropped", func() bool { return leader.FirstIndex() >= segments[1] })
 }
 
 // TestKeptEntriesAreDropped: a small store keeps only its last segment, and a quiet node drops that when the member is removed.
@@ -107,11 +107,11 @@ func TestKeptEntriesAreDropped(t *testing.T) {
 	g.stop("n2")
 	segments := g.fillSegment(leader)
 	g.outrun()
-	if first := leader.Status().FirstIndex; first != segments[1] {
+	if first := leader.FirstIndex(); first != segments[1] {
 		t.Fatalf("the log begins at %d, and its last segment at %d", first, segments[1])
 	}
 	g.must(leader.RemoveServer(t.Context(), "n2"))
-	g.until("the rest to be dropped", func() bool { return leader.Status().FirstIndex > segments[1] })
+	g.until("the rest to be dropped", func() bool { return leader.FirstIndex() > segments[1] })
 }
 
 // TestRestartedFollowerDropsItsLog: it gets no entries, like one that waits for a snapshot, so raft can't take a snapshot.
@@ -133,7 +133,7 @@ func TestRestartedFollowerDropsItsLog(t *testing.T) {
 	g.loses = func(string, string) bool { return true }
 	g.mu.Unlock()
 	follower = g.start("n2", false, false)
-	g.until("only the trailing entries to stay", func() bool { return follower.Status().FirstIndex == snapshot.LastLogIndex-5+1 })
+	g.until("only the trailing entries to stay", func() bool { return follower.FirstIndex() == snapshot.LastLogIndex-5+1 })
 }
 
 // TestStrayFileDeletesNothing: raft-wal can't list its files, so the keeper doesn't know what may go.
@@ -144,11 +144,11 @@ func TestStrayFileDeletesNothing(t *testing.T) {
 	leader, stray := g.start("n1", true, false), filepath.Join(g.dir, "n1", raftDir, "wal", "copy.wal")
 	g.must(os.WriteFile(stray, nil, 0o600))
 	g.outrun()
-	if first := leader.Status().FirstIndex; first != 1 || !g.log.holds("the log is not compacted") {
+	if first := leader.FirstIndex(); first != 1 || !g.log.holds("the log is not compacted") {
 		t.Fatalf("the log begins at %d, or nobody was warned", first)
 	}
 	g.must(os.Remove(stray))
-	g.until("the log to be compacted", func() bool { return leader.Status().FirstIndex > 1 })
+	g.until("the log to be compacted", func() bool { return leader.FirstIndex() > 1 })
 }
 
 func TestKeptEntriesAreBounded(t *testing.T) {

@@ -37,7 +37,7 @@ func TestNewDiskStandsForNoElection(t *testing.T) {
 	g.must(errors.Join(os.RemoveAll(dir), os.Rename(early, dir)))
 	log, err := raftlog.Open(filepath.Join(dir, raftDir), raftlog.Config{Keys: g.keys})
 	g.must(err)
-	g.must(errors.Join(log.SetTerm(g.leader().Status().Term), log.Close())) // it has heard the leader
+	g.must(errors.Join(log.SetTerm(g.leader().Report().Term), log.Close())) // it has heard the leader
 	n := g.start("n1", false, true)
 	select {
 	case <-n.leaderChanged.Next():

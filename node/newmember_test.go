@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // TestNewMemberStartsFromASnapshot: if the leader cannot take one, the member replays the log.
@@ -17,17 +18,17 @@ func TestNewMemberStartsFromASnapshot(t *testing.T) {
 	g.must(os.Remove(leader.snapshots.dir))
 	replayed := g.start("n2", false, true)
 	g.admit("n2")
-	if !g.log.holds("could not take a snapshot for a new member") || replayed.Status().FirstIndex != 1 {
+	if !g.log.holds("could not take a snapshot for a new member") || replayed.FirstIndex() != 1 {
 		t.Error("the snapshot did not fail")
 	}
 
 	g.must(os.Mkdir(leader.snapshots.dir, 0o700))
 	g.must(g.put(leader, "before"))
-	before, fresh := leader.Status().LastIndex, g.start("n3", false, true)
+	before, fresh := leader.Report().LastIndex, g.start("n3", false, true)
 	g.admit("n3")
 	g.must(g.get(fresh, "before"))
 	g.agree()
-	if first := fresh.Status().FirstIndex; received.Load() != 1 || first <= before {
+	if first := fresh.FirstIndex(); received.Load() != 1 || first <= before {
 		t.Errorf("it got %d snapshots and the log from %d on, but joined after %d", received.Load(), first, before)
 	}
 	if g.log.holds("failed to get log") {
@@ -57,7 +58,7 @@ func TestNewMemberSurvivesABrokenTransfer(t *testing.T) {
 // byAddress finds a node by its address, as the real Peers do.
 type byAddress struct{ link }
 
-func (p byAddress) Status(ctx context.Context, _, addr string) (PeerStatus, error) {
+func (p byAddress) Status(ctx context.Context, _, addr string) (*vitals.Report, error) {
 	id, _, _ := strings.Cut(addr, ".")
 	return p.link.Status(ctx, id, addr)
 }

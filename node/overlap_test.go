@@ -77,7 +77,7 @@ func (w *blockedWrite) begin(followers ...string) {
 	w.until("the write to block", func() bool { return len(w.arrived) > 0 })
 	w.index = <-w.arrived
 	for _, id := range followers {
-		w.until(id+" to store the entry", func() bool { return w.node(id).Status().LastIndex >= w.index })
+		w.until(id+" to store the entry", func() bool { return w.node(id).Report().LastIndex >= w.index })
 	}
 }
 
@@ -149,7 +149,7 @@ func TestShrinkingToOneVoterCommitsNothing(t *testing.T) {
 // askAsNewerLeader asks n1 to confirm the blocked entry, which it must not do yet. The result is nil if it does.
 func (w *blockedWrite) askAsNewerLeader() <-chan error {
 	w.t.Helper()
-	transport, term := w.plainTransport(), w.node("n1").Status().Term
+	transport, term := w.plainTransport(), w.node("n1").Report().Term
 	answer := inBackground(func() error {
 		var resp raft.AppendEntriesResponse
 		err := transport.AppendEntries("n1", raft.ServerAddress(w.addrs["n1"]), &raft.AppendEntriesRequest{
@@ -181,10 +181,10 @@ func TestLostEntryIsNeverConfirmed(t *testing.T) {
 	w := blockDiskOf(t, "n1")
 	w.steady()
 	w.begin("n2")
-	term, answer := w.node("n1").Status().Term, w.askAsNewerLeader()
+	term, answer := w.node("n1").Report().Term, w.askAsNewerLeader()
 	w.lose()
 	w.disconnect("n1")
-	if err := <-answer; err == nil || w.node("n1").Status().Term != term {
+	if err := <-answer; err == nil || w.node("n1").Report().Term != term {
 		t.Errorf("n1 followed the newer leader without the entry: %v", err)
 	}
 }
@@ -197,10 +197,10 @@ func TestCompactionWaitsForTheEntry(t *testing.T) {
 	leader := w.steady().node("n1")
 	w.must(w.put(leader, "k"))
 	w.begin("n2", "n3")
-	first, snapshots := leader.Status().FirstIndex, leader.Counts().Snapshots
+	first, snapshots := leader.FirstIndex(), leader.Counts().Snapshots
 	compacted := inBackground(func() error { return leader.runner.takeSnapshot(t.Context()) })
 	w.until("the snapshot", func() bool { return leader.Counts().Snapshots > snapshots })
-	w.never("the log was compacted", func() bool { return len(compacted) > 0 || leader.Status().FirstIndex != first })
+	w.never("the log was compacted", func() bool { return len(compacted) > 0 || leader.FirstIndex() != first })
 	if snapshot, _ := newestSnapshot(w.group, leader); snapshot.LastLogIndex >= w.index {
 		t.Error("the snapshot is ahead of the disk")
 	}
@@ -218,7 +218,7 @@ func TestShutdownWaitsForTheEntry(t *testing.T) {
 	w.stop("n3")
 	w.begin()
 	closed := inBackground(leader.Close)
-	w.until("raft to stop", func() bool { return leader.Status().Role == "shutdown" })
+	w.until("raft to stop", func() bool { return leader.Report().Role == "shutdown" })
 	w.never("the node closed its files", func() bool { return len(closed) > 0 })
 	w.result <- nil
 	w.must(errors.Join(<-closed, leader.Err()))

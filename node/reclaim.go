@@ -64,7 +64,7 @@ func (r *reclaimer) step(ctx context.Context) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	free := r.cfg.FreeBytes()
+	free, _ := r.cfg.Vitals.Disk.Measure()
 	worthwhile := max(free/reclaimShare, minReclaimed)
 	switch {
 	case inSnapshots > inStore+worthwhile:
@@ -85,7 +85,8 @@ func (r *reclaimer) replaceSnapshots(ctx context.Context) error {
 			return err
 		}
 	}
-	r.cfg.Logger.Info("replaced the snapshots that held removed audit rows", "free_bytes", r.cfg.FreeBytes())
+	free, _ := r.cfg.Vitals.Disk.Measure()
+	r.cfg.Logger.Info("replaced the snapshots that held removed audit rows", "free_bytes", free)
 	return nil
 }
 

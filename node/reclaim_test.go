@@ -7,6 +7,7 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/internal/testpace"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // TestRemovalCausesFewSnapshots: none while there is room, and two on a disk that is short and stays so.
@@ -26,7 +27,7 @@ func TestRemovalCausesFewSnapshots(t *testing.T) {
 		free, snapshots uint64
 		pinned          bool
 	}{{1 << 30, 0, true}, {4 << 20, 2, false}, {0, 0, false}} {
-		r.cfg.FreeBytes = func() uint64 { return want.free }
+		r.cfg.Vitals = vitals.NewOwn(func() (free, total uint64) { return want.free, 0 }, n.cfg.Logger)
 		before := n.Counts().Snapshots
 		for range 20 {
 			g.must(r.step(t.Context()))

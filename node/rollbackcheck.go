@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 const (
@@ -169,7 +170,7 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 }
 
 // record keeps an answer.
-func (c *rollbackCheck) record(s PeerStatus, err error) {
+func (c *rollbackCheck) record(s *vitals.Report, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -185,12 +186,12 @@ func (c *rollbackCheck) record(s PeerStatus, err error) {
 	case errors.Is(err, refusal.NewerEpoch):
 		c.leftBehind++
 		return
-	case err != nil || s.ID == c.cfg.ID:
+	case err != nil || s.Id == c.cfg.ID:
 		return
 	}
-	c.answered[s.ID] = true
-	if s.MarkIndex > c.cfg.JoinedAfter {
-		c.index, c.term = max(c.index, s.MarkIndex), max(c.term, s.MarkTerm)
+	c.answered[s.Id] = true
+	if s.Mark > c.cfg.JoinedAfter {
+		c.index, c.term = max(c.index, s.Mark), max(c.term, s.MarkTerm)
 	}
 	for _, m := range s.Members {
 		if m.GetId() != c.cfg.ID {

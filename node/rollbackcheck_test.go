@@ -152,7 +152,7 @@ func TestOneRemembers(t *testing.T) {
 		}
 		return g.log.holds("for more members to confirm")
 	})
-	if role := n.Status().Role; role != "starting" {
+	if role := n.Report().Role; role != "starting" {
 		t.Errorf("the node that waits says that it is %s", role)
 	}
 	g.start("n1", false, false)

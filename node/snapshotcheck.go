@@ -44,7 +44,7 @@ func (n *Node) verifyOutgoing(ctx context.Context, dir string) error {
 // checkBeforeSending refuses a snapshot that a follower could not use, and takes a new one if that can help. If it cannot,
 // giveWay looks for another leader.
 func (n *Node) checkBeforeSending(id string) error {
-	term := n.Status().Term
+	term := n.Report().Term
 	err := n.verifyOutgoing(n.tasks.Context(), n.snapshots.content(id))
 	switch {
 	case err == nil, uncached.Inconclusive(err):

@@ -15,11 +15,11 @@ func (s *raftRunner) missingBytes(ctx context.Context, id, addr string, size uin
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	status, err := s.cfg.Peers.Status(ctx, id, addr)
-	if err != nil || status.FreeBytes == nil {
+	if err != nil || status.DiskFreeBytes == nil {
 		return 0
 	}
 	needed := size + newLogBytes
-	return needed - min(needed, *status.FreeBytes)
+	return needed - min(needed, status.GetDiskFreeBytes())
 }
 
 // lacksRoom reports whether a snapshot is known not to fit on a follower's disk, and logs how much is missing.

@@ -34,7 +34,7 @@ func TestNewMemberWithoutRoomReplaysTheLog(t *testing.T) {
 	g.free.Store(new(uint64))
 	small := g.start("n2", false, true)
 	g.admit("n2")
-	if first := small.Status().FirstIndex; first != 1 {
+	if first := small.FirstIndex(); first != 1 {
 		t.Errorf("its log begins at %d", first)
 	}
 }

@@ -1,40 +1,45 @@
 package node
 
 import (
+	"strings"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/hexrdev/hexrd/node/raftlog"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
-// Status is where the replica stands. It needs no quorum.
-type Status struct {
-	Role, LeaderID              string
-	Term, FirstIndex, LastIndex uint64
-	Writes                      raftlog.WriteTimes
-	Backlog                     bool // in the last minute, it shed calls, dropped one whose caller had left, or kept one queued for 5 s
+// Report returns what this replica says about itself. Each part of the node writes its own fields, and none waits for the disk or
+// the network.
+func (n *Node) Report() *vitals.Report {
+	r := &vitals.Report{
+		Id:         n.cfg.ID,
+		NodeTime:   n.cfg.Now().UnixNano(),
+		Applied:    n.store.State().Index,
+		CatchingUp: !n.catchUp.done.Load(),
+		CutOff:     n.Contact().CutOff,
+	}
+	n.describeRaft(r)
+	n.describeFiles(r)
+	n.raftLog.Describe(r)
+	n.cfg.Vitals.Describe(r)
+	return r
 }
 
-// Status of this node.
-func (n *Node) Status() Status {
-	r := n.raft.Load()
-	if r == nil {
-		return Status{Role: "starting"}
+func (m *members) describeRaft(r *vitals.Report) {
+	running := m.raft.Load()
+	if running == nil {
+		r.Role = "starting"
+		return
 	}
-	s := Status{Role: "shutdown", Writes: n.raftLog.WriteTimes(), Backlog: n.backlog.warns(time.Now())}
-	s.LeaderID, _ = n.Leader()
-	s.Term, s.LastIndex = r.CurrentTerm(), r.LastIndex()
-	s.FirstIndex, _ = n.raftLog.FirstIndex() // fails only once the log is closed
-	switch r.State() {
-	case raft.Leader:
-		s.Role = "leader"
-	case raft.Follower:
-		s.Role = "follower"
-	case raft.Candidate:
-		s.Role = "candidate"
-	}
-	return s
+	r.Leader, _ = m.Leader()
+	r.Term = running.CurrentTerm()
+	r.LastIndex = running.LastIndex()
+	r.Role = strings.ToLower(running.State().String())
+}
+
+// FirstIndex returns the first index of the raft log, or 0 once that is closed.
+func (n *Node) FirstIndex() uint64 {
+	first, _ := n.raftLog.FirstIndex()
+	return first
 }
 
 // Counts of what the replica did since it was opened.

@@ -5,30 +5,30 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hexrdev/hexrd/node/raftlog"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 func TestSurveyJudgesThreeVoters(t *testing.T) {
-	stall := raftlog.WriteTimes{Latest: 4 * time.Second}
-	follower, leader, stalled := PeerStatus{}, PeerStatus{Leads: true}, PeerStatus{Writes: stall}
+	const stall = int64(4 * time.Second)
+	follower, leader, stalled := &vitals.Report{}, &vitals.Report{Role: "leader"}, &vitals.Report{LatestWrite: stall}
 	for name, c := range map[string]struct {
-		voters         []PeerStatus
+		voters         []*vitals.Report
 		hasLeader      bool
 		atFirst, in30s Contact
 	}{
-		"the leader is unreachable":   {voters: []PeerStatus{follower, follower}, hasLeader: true},
-		"an election":                 {voters: []PeerStatus{follower, follower}},
-		"a spare follower is stalled": {voters: []PeerStatus{stalled, leader, follower}, hasLeader: true},
-		"a former leader is stalled":  {voters: []PeerStatus{{Leads: true, Term: 2, Writes: stall}, {Leads: true, Term: 3}, {Term: 3}}, hasLeader: true},
-		"no outgoing connections":     {[]PeerStatus{follower}, true, Contact{}, Contact{CutOff: true}},
-		"a partition":                 {[]PeerStatus{follower}, false, Contact{LeftOut: true}, Contact{LeftOut: true}},
-		"no incoming connections":     {[]PeerStatus{follower, leader, follower}, false, Contact{LeftOut: true}, Contact{LeftOut: true}},
-		"a needed one is stalled":     {[]PeerStatus{leader, stalled}, true, Contact{Stalled: true}, Contact{Stalled: true}},
-		"the leader is stalled":       {[]PeerStatus{follower, follower, {Leads: true, Writes: stall}}, true, Contact{Stalled: true}, Contact{Stalled: true}},
+		"the leader is unreachable":   {voters: []*vitals.Report{follower, follower}, hasLeader: true},
+		"an election":                 {voters: []*vitals.Report{follower, follower}},
+		"a spare follower is stalled": {voters: []*vitals.Report{stalled, leader, follower}, hasLeader: true},
+		"a former leader is stalled":  {voters: []*vitals.Report{{Role: "leader", Term: 2, LatestWrite: stall}, {Role: "leader", Term: 3}, {Term: 3}}, hasLeader: true},
+		"no outgoing connections":     {[]*vitals.Report{follower}, true, Contact{}, Contact{CutOff: true}},
+		"a partition":                 {[]*vitals.Report{follower}, false, Contact{LeftOut: true}, Contact{LeftOut: true}},
+		"no incoming connections":     {[]*vitals.Report{follower, leader, follower}, false, Contact{LeftOut: true}, Contact{LeftOut: true}},
+		"a needed one is stalled":     {[]*vitals.Report{leader, stalled}, true, Contact{Stalled: true}, Contact{Stalled: true}},
+		"the leader is stalled":       {[]*vitals.Report{follower, follower, {Role: "leader", LatestWrite: stall}}, true, Contact{Stalled: true}, Contact{Stalled: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var s survey
-			expect := func(voters []PeerStatus, want Contact) {
+			expect := func(voters []*vitals.Report, want Contact) {
 				t.Helper()
 				if got := s.judge(voters, 2, c.hasLeader); got != want {
 					t.Errorf("%s: got %+v, want %+v", name, got, want)
@@ -39,7 +39,7 @@ func TestSurveyJudgesThreeVoters(t *testing.T) {
 			expect(c.voters, c.atFirst)
 			time.Sleep(time.Second)
 			expect(c.voters, c.in30s)
-			expect([]PeerStatus{follower, follower}, Contact{})
+			expect([]*vitals.Report{follower, follower}, Contact{})
 			expect(c.voters, c.atFirst)
 		})
 	}
@@ -50,7 +50,7 @@ func TestEveryNodeLearnsThatAllDisksStall(t *testing.T) {
 	g := newSickGroup(t, 3)
 	heal := g.block("n1", "n2", "n3")
 	for id := range g.disks {
-		g.until(id+" to report the stall", func() bool { return g.node(id).Contact().Stalled && g.node(id).Status().Writes.Slow > 0 })
+		g.until(id+" to report the stall", func() bool { return g.node(id).Contact().Stalled && g.node(id).Report().Writes().Slow > 0 })
 	}
 	heal()
 	g.until("the stall to end", func() bool { return g.get(g.node("n2"), "k") == nil && !g.node("n2").Contact().Stalled })

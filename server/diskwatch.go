@@ -2,13 +2,13 @@ package server
 
 import (
 	"context"
-	"log/slog"
 	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 const diskInterval = time.Second
@@ -16,10 +16,7 @@ const diskInterval = time.Second
 // diskWatch knows how full this node's disk is and, on the leader, those of the voters. All of
 // them store what is put through any node, so the leader decides for all what is refused.
 type diskWatch struct {
-	dir string
-	log *slog.Logger
-
-	own      atomic.Uint32 // space of this node's disk
+	own      *vitals.Disk
 	verdict  atomic.Uint32 // space that decides what this node refuses as leader
 	majority atomic.Uint32 // space that a majority of the voters has; spaceCritical until this node has asked them as leader
 
@@ -28,11 +25,22 @@ type diskWatch struct {
 	voters map[string]space
 }
 
-func newDiskWatch(dir string, log *slog.Logger) *diskWatch {
-	d := &diskWatch{dir: dir, log: log, voters: map[string]space{}}
-	d.verdict.Store(uint32(d.look()))
+const spaceCritical vitals.Space = 4
+
+func newDiskWatch(own *vitals.Disk) *diskWatch {
+	d := &diskWatch{own: own, voters: map[string]space{}}
+	d.verdict.Store(uint32(own.Space()))
 	d.majority.Store(uint32(spaceCritical))
 	return d
+}
+
+type space = vitals.Space
+
+func (d *diskWatch) refuse(a *fsmpb.Access) fsmpb.Outcome {
+	if space(d.verdict.Load()).Refuses(a) {
+		return fsmpb.Outcome_OUTCOME_NO_SPACE
+	}
+	return 0
 }
 
 // run looks at the disks every second until ctx ends.
@@ -40,8 +48,9 @@ func (d *diskWatch) run(ctx context.Context, st *status) {
 	tick := time.NewTicker(diskInterval)
 	defer tick.Stop()
 	for {
-		was := space(d.own.Load())
-		own := d.look()
+		was := d.own.Space()
+		d.own.Look()
+		own := d.own.Space()
 		verdict, majority := own, spaceCritical
 		if st.node.Leads() {
 			majority = majorityOf(d.votersSpace(st.nodeID, own, st.askAll(ctx)))
@@ -63,31 +72,7 @@ func leaderVerdict(was, own, majority space) space {
 	return max(min(was, own), majority)
 }
 
-// shortage is node.Config.Shortage.
-func (d *diskWatch) shortage() (own, majority int) {
-	return space(d.own.Load()).shortage(), space(d.majority.Load()).shortage()
-}
-
-// look returns the state of this node's disk, and logs when it has changed.
-func (d *diskWatch) look() space {
-	was := space(d.own.Load())
-	free, total := durable.Space(d.dir)
-	now := was.after(free, total)
-	d.own.Store(uint32(now))
-	text := map[space]string{
-		spaceWarning:  "the data disk is filling up; puts will soon be refused",
-		spaceLow:      "the data disk is nearly full; puts are refused if this affects the leader or a majority",
-		spaceVeryLow:  "the data disk is nearly full; reads will soon be refused too",
-		spaceCritical: "the data disk is full; reads, puts and backups are refused if this affects the leader or a majority",
-	}[now]
-	switch {
-	case now > was:
-		d.log.Warn(text+"; add disk space, or archive the audit log and set audit_keep", "free_bytes", free, "total_bytes", total)
-	case now < was:
-		d.log.Info("the data disk has more free space again", "state", now.String(), "free_bytes", free)
-	}
-	return now
-}
+func (d *diskWatch) majorityShortage() int { return space(d.majority.Load()).Shortage() }
 
 // votersSpace is the states of the voters' disks.
 func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) (states []space) {
@@ -111,7 +96,7 @@ func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) 
 // majorityOf returns the best state such that a majority of the disks is in that state or a better one.
 func majorityOf(states []space) space {
 	if len(states) == 0 {
-		return spaceOK
+		return 0
 	}
 	slices.Sort(states)
 	return states[len(states)/2]

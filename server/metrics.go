@@ -9,7 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/identity"
-	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node"
 )
 
@@ -23,7 +23,7 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
 	m.addDisk(st.disk)
-	m.addIntegrity(st.node.Integrity)
+	m.addIntegrity(st.node.Report)
 	m.gauge("store_bytes", "Size of this node's store, which is about that of a snapshot.", func() float64 {
 		return float64(st.node.Store().Size())
 	})
@@ -88,11 +88,11 @@ func (m metrics) addRaft(n *node.Node) {
 		leader, _ := n.Leader()
 		return bit(leader != "")
 	})
-	m.gauge("raft_term", "Term of raft.", func() float64 { return float64(n.Status().Term) })
+	m.gauge("raft_term", "Term of raft.", func() float64 { return float64(n.Report().Term) })
 	m.gauge("raft_first_index", "First index of the raft log. A follower that is further behind needs a snapshot.", func() float64 {
-		return float64(n.Status().FirstIndex)
+		return float64(n.FirstIndex())
 	})
-	m.gauge("raft_last_index", "Last index of the raft log.", func() float64 { return float64(n.Status().LastIndex) })
+	m.gauge("raft_last_index", "Last index of the raft log.", func() float64 { return float64(n.Report().LastIndex) })
 	m.counter("raft_log_syncs_total", "Syncs of the raft log's disk.", func() uint64 { return n.Counts().LogSyncs })
 	m.counter("snapshots_total", "Snapshots made or received.", func() uint64 { return n.Counts().Snapshots })
 	m.gauge("snapshot_seconds", "How long the last snapshot took.", func() float64 { return n.Counts().Snapshot.Seconds() })
@@ -139,29 +139,29 @@ func (m metrics) addState(state func() *fsm.State) {
 
 func (m metrics) addDisk(disk *diskWatch) {
 	m.gauge("disk_free_ratio", "Share of the data directory's file system that is free.", func() float64 {
-		free, total := durable.Space(disk.dir)
+		free, total := disk.own.Measure()
 		if total == 0 {
 			return 0
 		}
 		return float64(free) / float64(total)
 	})
 	m.gauge("disk_free_bytes", "Free space in the data directory's file system.", func() float64 {
-		free, _ := durable.Space(disk.dir)
+		free, _ := disk.own.Measure()
 		return float64(free)
 	})
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
-		return float64(disk.own.Load())
+		return float64(disk.own.Space())
 	})
 	m.gauge("disk_verdict", "On the leader: the state that decides what is refused, of its own and a majority's disks.", func() float64 {
 		return float64(disk.verdict.Load())
 	})
 }
 
-func (m metrics) addIntegrity(integrity func() node.Integrity) {
-	m.gauge("damaged", "1 if this node has found damage in its files.", func() float64 { return bit(len(integrity().Damaged) > 0) })
-	m.gauge("snapshots_failing", "1 if this node's last three snapshots failed.", func() float64 { return bit(integrity().SnapshotsFailing) })
+func (m metrics) addIntegrity(report func() *vitals.Report) {
+	m.gauge("damaged", "1 if this node has found damage in its files.", func() float64 { return bit(len(report().DamagedFiles) > 0) })
+	m.gauge("snapshots_failing", "1 if this node's last three snapshots failed.", func() float64 { return bit(report().SnapshotsFailing) })
 	m.gauge("last_scrub_seconds", "When the last complete scrub began, in Unix seconds; 0 if there was none since the start.", func() float64 {
-		return float64(max(0, integrity().Scrubbed.Unix()))
+		return float64(time.Unix(0, report().ScrubbedAt).Unix())
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/internal/overload"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -46,6 +47,7 @@ type Server struct {
 	members       *membership.Members
 	locator       membership.Locator
 	listener      *cluster.Listener
+	vitals        *vitals.Own
 	disk          *diskWatch
 	node          *node.Node
 	membership    membership.Config

@@ -26,14 +26,14 @@ type Probe struct {
 	start time.Time
 	// Both are times since start. due is 0 while the probe does not run.
 	due, shortUntil atomic.Int64
-	waited          atomic.Int64
 }
 
 // NewProbe returns a Probe that reports no shortage until it runs.
 func NewProbe() *Probe { return &Probe{start: time.Now()} }
 
-// Run sleeps and goes to the end of the scheduler's queue, again and again until ctx ends.
-func (p *Probe) Run(ctx context.Context) {
+// Run sleeps and goes to the end of the scheduler's queue, again and again until ctx ends. It calls waited with the length of
+// each long wait. That includes the pause before the wait, since the shortage may have begun during the pause.
+func (p *Probe) Run(ctx context.Context, waited func(time.Duration)) {
 	defer p.due.Store(0)
 	for {
 		began := time.Since(p.start)
@@ -44,7 +44,7 @@ func (p *Probe) Run(ctx context.Context) {
 		runtime.Gosched()
 		if now := time.Since(p.start); p.isLate(now) {
 			p.shortUntil.Store(int64(now + shortageLasts))
-			p.waited.Add(int64(now - began))
+			waited(now - began)
 		}
 	}
 }
@@ -59,6 +59,3 @@ func (p *Probe) ShortOfCPU() bool {
 	now := time.Since(p.start)
 	return p.isLate(now) || now < time.Duration(p.shortUntil.Load())
 }
-
-// Waited returns the sum of all long waits. It includes the pause before each, since the shortage may have begun during that.
-func (p *Probe) Waited() time.Duration { return time.Duration(p.waited.Load()) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,10 +15,10 @@ func TestProbeOfAnIdleProcess(t *testing.T) {
 		p := NewProbe()
 		time.Sleep(time.Minute)
 		before := p.ShortOfCPU()
-		go p.Run(t.Context())
+		go p.Run(t.Context(), func(took time.Duration) { t.Errorf("it waited %s", took) })
 		time.Sleep(time.Minute)
-		if before || p.ShortOfCPU() || p.Waited() != 0 {
-			t.Errorf("short before it ran: %t, and afterwards: %t, having waited %s", before, p.ShortOfCPU(), p.Waited())
+		if before || p.ShortOfCPU() {
+			t.Errorf("short before it ran: %t, and afterwards: %t", before, p.ShortOfCPU())
 		}
 	})
 }
@@ -29,18 +30,19 @@ func TestProbeBehindALongQueue(t *testing.T) {
 	defer running.Wait()
 	defer cancel()
 	p := NewProbe()
-	running.Go(func() { p.Run(ctx) })
+	var waited atomic.Int64
+	running.Go(func() { p.Run(ctx, func(took time.Duration) { waited.Store(int64(took)) }) })
 	for range 16 * runtime.GOMAXPROCS(0) {
 		running.Go(func() {
-			for ctx.Err() == nil && p.Waited() == 0 {
+			for ctx.Err() == nil && waited.Load() == 0 {
 				continue
 			}
 		})
 	}
-	for ctx.Err() == nil && p.Waited() == 0 {
+	for ctx.Err() == nil && waited.Load() == 0 {
 		runtime.Gosched()
 	}
-	if shortUntil := time.Duration(p.shortUntil.Load()); p.Waited() < longWait || shortUntil < shortageLasts {
-		t.Errorf("it waited %s, and is short until %s", p.Waited(), shortUntil)
+	if shortUntil := time.Duration(p.shortUntil.Load()); time.Duration(waited.Load()) < longWait || shortUntil < shortageLasts {
+		t.Errorf("it waited %s, and is short until %s", time.Duration(waited.Load()), shortUntil)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
-	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -61,7 +60,7 @@ type Replica interface {
 	Started() <-chan struct{}
 	Leader() (id, addr string)
 	Leads() bool
-	Status() node.Status
+	Report() *clusterpb.StatusResponse
 	Servers() []*fsmpb.Server
 	CatchUp(context.Context) error
 	AddNonvoter(ctx context.Context, id, addr string) error

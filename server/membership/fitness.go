@@ -56,12 +56,12 @@ func (s Service) notKeepingUpWithinLease(ctx context.Context, servers []*fsmpb.S
 // sendProbe appends an entry, and returns as soon as raft sends its next one to the followers. Waiting for the commit would add the
 // quickest follower's sync to the others' time. The caller must receive from committed.
 func (s Service) sendProbe(ctx context.Context) (index uint64, committed <-chan error) {
-	before, result := s.Replica.Status().LastIndex, make(chan error, 1)
+	before, result := s.Replica.Report().LastIndex, make(chan error, 1)
 	go func() { result <- s.Replica.CatchUp(ctx) }()
-	for s.Replica.Status().LastIndex == before && len(result) == 0 {
+	for s.Replica.Report().LastIndex == before && len(result) == 0 {
 		if !sleep.For(ctx, probePause) {
 			break
 		}
 	}
-	return s.Replica.Status().LastIndex, result
+	return s.Replica.Report().LastIndex, result
 }

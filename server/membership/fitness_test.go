@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
-	"github.com/hexrdev/hexrd/node"
 )
 
 // slowVoters is a leader whose followers store each entry after a delay. n2 is the quicker one.
@@ -29,7 +28,9 @@ func (v *slowVoters) CatchUp(context.Context) error {
 	return nil
 }
 
-func (v *slowVoters) Status() node.Status { return node.Status{LastIndex: v.lastIndex("n1")} }
+func (v *slowVoters) Report() *clusterpb.StatusResponse {
+	return &clusterpb.StatusResponse{LastIndex: v.lastIndex("n1")}
+}
 
 func (v *slowVoters) lastIndex(id string) (index uint64) {
 	v.mu.Lock()

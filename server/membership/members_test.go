@@ -14,7 +14,6 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
@@ -39,7 +38,7 @@ func (r replica) State() *fsm.State {
 	return &fsm.State{Index: 1000, Members: &fsmpb.Members{}, Configuration: &fsmpb.Configuration{Index: 10, Servers: r.servers}}
 }
 
-func (replica) Status() node.Status { return node.Status{} }
+func (replica) Report() *clusterpb.StatusResponse { return &clusterpb.StatusResponse{} }
 
 func (replica) Epoch() *fsmpb.Epoch { return nil }
 

@@ -3,6 +3,8 @@ package succession
 import (
 	"cmp"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // Tick is the time between two calls of Decide.
@@ -18,7 +20,7 @@ const (
 
 // Facts are what a node knows at one tick.
 type Facts struct {
-	Self   Voter
+	Self   *vitals.Report
 	Voters int // how many there are, including this node
 
 	Entry          uint64        // identifies the log entry that the leader is working on; 0: there is none
@@ -26,11 +28,9 @@ type Facts struct {
 	Reached        bool          // a follower has called this node since the last tick
 	UnreachedAfter time.Duration // how long the leader may go without such a call before it counts as unreachable
 
-	CPUDelay time.Duration // the time recently spent in long waits for a processor, added up in the same way as Self.Disk.Delay
-
 	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
 
-	MajorityShortage int      // the Voter.Shortage of a majority of the voters is this or lower
+	MajorityShortage int      // the vitals.Shortage of a majority of the voters is this or lower
 	Survey           []Answer // from the regular poll of the voters; recent enough to find a symptom, but not to choose a successor
 
 	Answers  []Answer // each voter's latest answer since the symptom began
@@ -41,7 +41,7 @@ func (f Facts) majority() int { return f.Voters/2 + 1 }
 
 // canBeReplaced reports whether this node leads, and the other voters could form a quorum without it. With one or two voters, every
 // quorum needs this node, so a sick node would hold up the cluster as a follower too.
-func (f Facts) canBeReplaced() bool { return f.Self.Leads && f.Voters > f.majority() }
+func (f Facts) canBeReplaced() bool { return f.Self.Leads() && f.Voters > f.majority() }
 
 // Decision is the result of Decide. It is empty for a healthy leader and for a follower. If it has a symptom but no successor, the
 // node stays leader for now. The node must then ask the other voters for their status, and pass it in Facts.Answers at the next tick.
@@ -92,7 +92,7 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 	if len(healthy) < f.majority() {
 		return ""
 	}
-	electors := where(healthy, func(a Answer) bool { return electionWrites*a.Disk.Latest < quickElection+m.lost })
+	electors := where(healthy, func(a Answer) bool { return electionWrites*a.Writes().Latest < quickElection+m.lost })
 	m.lost += Tick
 	if len(electors) < f.majority() {
 		return ""
@@ -103,10 +103,10 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 		candidates = ahead
 	}
 	best := bestOf(candidates)
-	if why == SlowerDisk && best.Disk.Slow > 0 { // that disk has slow writes too, so leadership would go round in circles
+	if why == SlowerDisk && best.Writes().Slow > 0 { // that disk has slow writes too, so leadership would go round in circles
 		return ""
 	}
-	return best.ID
+	return best.GetId()
 }
 
 // roomierVoter returns a successor that is less short of disk space than the leader, or "". Unlike healthierVoter, it does not
@@ -116,8 +116,8 @@ func roomierVoter(f Facts) string {
 	if !f.AskedAll {
 		return ""
 	}
-	roomier := where(f.Answers, func(a Answer) bool { return a.Shortage < f.Self.Shortage && !a.CatchingUp })
-	return bestOf(where(roomier, hasRightClock(f.Answers))).ID
+	roomier := where(f.Answers, func(a Answer) bool { return vitals.Shortage(a.Report) < vitals.Shortage(f.Self) && !a.CatchingUp })
+	return bestOf(where(roomier, hasRightClock(f.Answers))).GetId()
 }
 
 // snapshotSender returns a successor that can send the snapshot that this leader cannot, or "". Like roomierVoter, it does not
@@ -130,7 +130,7 @@ func snapshotSender(f Facts) string {
 		return ""
 	}
 	able := where(f.Answers, func(a Answer) bool {
-		return matchesLeader(a) && !a.CannotSendSnapshot && a.Shortage <= f.MajorityShortage
+		return matchesLeader(a) && !a.CannotSendSnapshot && vitals.Shortage(a.Report) <= f.MajorityShortage
 	})
-	return bestOf(where(able, hasRightClock(f.Answers))).ID
+	return bestOf(where(able, hasRightClock(f.Answers))).GetId()
 }

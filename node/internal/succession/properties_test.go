@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 const simulated = 2 * time.Hour
@@ -79,7 +81,7 @@ func TestLeadershipRestsOnAHealthyNode(t *testing.T) {
 			if c.run(90 * time.Second); slices.Contains(sick, c.leader) { // a disk counts as slow for a minute after the last round
 				t.Fatalf("at %s, %s leads with %+v", c.now, c.leader.id, c.leader.faults)
 			}
-			c.onHandOver = func(f Facts, d Decision) { t.Fatalf("at %s, %s still decided %+v", c.now, f.Self.ID, d) }
+			c.onHandOver = func(f Facts, d Decision) { t.Fatalf("at %s, %s still decided %+v", c.now, f.Self.Id, d) }
 			c.run(30 * time.Second)
 		}
 	})
@@ -96,9 +98,9 @@ func sicknessOrWrongClock(chance *rand.Rand) faults {
 
 // isWorse does not use the ranking: it reports whether a is worse than b in some respect, and better in none.
 func isWorse(a, b Answer) bool {
-	isBehind := func(v Answer) bool { return v.LastIndex < v.Leader.LastIndex || v.Applied < v.Leader.Applied }
-	noBetter := a.Shortage >= b.Shortage && a.Disk.Slow >= b.Disk.Slow && a.Disk.Delay >= b.Disk.Delay && a.Disk.Latest >= b.Disk.Latest
-	differs := isBehind(a) || a.Shortage != b.Shortage || a.Disk != b.Disk
+	isBehind := func(v Answer) bool { return v.LastIndex < v.Asker.LastIndex || v.Applied < v.Asker.Applied }
+	noBetter := vitals.Shortage(a.Report) >= vitals.Shortage(b.Report) && a.Writes().Slow >= b.Writes().Slow && a.Writes().Delay >= b.Writes().Delay && a.Writes().Latest >= b.Writes().Latest
+	differs := isBehind(a) || vitals.Shortage(a.Report) != vitals.Shortage(b.Report) || a.Writes() != b.Writes()
 	return !isBehind(b) && noBetter && differs
 }
 
@@ -107,12 +109,12 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 		seen := map[Symptom]bool{}
 		c.onHandOver = func(f Facts, d Decision) {
 			seen[d.Why] = true
-			chosen := f.Answers[slices.IndexFunc(f.Answers, func(a Answer) bool { return a.ID == d.Successor })]
+			chosen := f.Answers[slices.IndexFunc(f.Answers, func(a Answer) bool { return a.Id == d.Successor })]
 			for _, other := range f.Answers {
 				isStuck := d.Why == StuckEntry || d.Why == StuckWrite
-				mayHangToo := isStuck && other.Applied <= other.Leader.Applied && chosen.Applied > other.Applied
+				mayHangToo := isStuck && other.Applied <= other.Asker.Applied && chosen.Applied > other.Applied
 				if isWorse(chosen, other) && !mayHangToo {
-					t.Fatalf("at %s, the leader chose %+v over %+v", c.now, chosen.Voter, other.Voter)
+					t.Fatalf("at %s, the leader chose %+v over %+v", c.now, chosen.Report, other.Report)
 				}
 			}
 		}
@@ -146,11 +148,11 @@ func TestLeaderStaysAmongSimilarDisks(t *testing.T) {
 				if c.now%(2*time.Minute) == 0 {
 					n.nextWrite = stalls(chance, between(chance, 60*ms, time.Second), 1+chance.IntN(200))
 				}
-				delays = append(delays, c.status(n).Disk.Delay)
+				delays = append(delays, c.status(n).Writes().Delay)
 			}
 			longest := slices.Max(delays)
 			similar = longest <= 10*slices.Min(delays)
-			if similar && longest > 3*time.Second && longest == c.status(c.leader).Disk.Delay {
+			if similar && longest > 3*time.Second && longest == c.status(c.leader).Writes().Delay {
 				tempted += surveyEvery
 			}
 		}

@@ -1,5 +1,7 @@
 package succession
 
+import "github.com/hexrdev/hexrd/internal/vitals"
+
 // Symptom says why a leader should hand over. Its text appears in the node's log messages.
 type Symptom string
 
@@ -22,7 +24,7 @@ func (m *Memory) sickness(f Facts) Symptom {
 	switch {
 	case m.now < m.nextTry:
 		return None
-	case stuck && f.Self.Disk.Slow > 0:
+	case stuck && f.Self.Writes().Slow > 0:
 		return StuckWrite
 	case stuck:
 		return StuckEntry
@@ -37,12 +39,12 @@ func (m *Memory) sickness(f Facts) Symptom {
 // lacksCPU reports whether waits for a processor could explain at least half of the disk's delay. The measured time of a write
 // includes such waits, so a busy leader's disk can look slow. A hand-over would not help then: the successor would get the leader's
 // work, and wait for a processor just as long.
-func (f Facts) lacksCPU() bool { return 2*f.CPUDelay >= f.Self.Disk.Delay }
+func (f Facts) lacksCPU() bool { return 2*f.Self.CpuDelay >= f.Self.GetWriteDelay() }
 
 // lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then would another leader refuse
 // fewer calls, because every leader refuses the calls for which a majority has no room.
 func (m *Memory) lacksSpace(f Facts) bool {
-	return m.now >= m.nextTryIfFull && f.Self.Shortage > f.MajorityShortage
+	return m.now >= m.nextTryIfFull && vitals.Shortage(f.Self) > f.MajorityShortage
 }
 
 // owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send.
@@ -51,5 +53,5 @@ func (m *Memory) lacksSpace(f Facts) bool {
 // still readable, a damaged node must lead while the operator takes a backup from the readable one.
 func (m *Memory) owesSnapshot(f Facts) bool {
 	refused := f.Self.CannotSendSnapshot && f.RefusedSnapshotIn == f.Self.Term
-	return f.Self.Leads && refused && m.now >= m.nextTry
+	return f.Self.Leads() && refused && m.now >= m.nextTry
 }

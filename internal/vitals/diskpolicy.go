@@ -1,4 +1,4 @@
-package server
+package vitals
 
 import (
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -8,7 +8,7 @@ import (
 
 // allowedUntil is the fullest state of the disks in which an operation still passes. It has an entry for each field of
 // fsmpb.Access.op. The audit's operations would not do as keys, because unrelated accesses share one.
-var allowedUntil = map[protoreflect.Name]space{
+var allowedUntil = map[protoreflect.Name]Space{
 	// What stores more than its audit row, or can wait.
 	"put": spaceWarning, "rollback": spaceWarning, "set_client_secret": spaceWarning,
 	"rotate_begin": spaceWarning, "rotate_stage": spaceWarning, "rotate_schedule": spaceWarning,
@@ -50,12 +50,10 @@ var allowedUntil = map[protoreflect.Name]space{
 var opField = (&fsmpb.Access{}).ProtoReflect().Descriptor().Oneofs().ByName("op")
 
 // allows says whether an operation passes while the disks are in this state.
-func (s space) allows(op protoreflect.Name) bool { return s < spaceLow || s <= allowedUntil[op] }
+func (s Space) allows(op protoreflect.Name) bool { return s < spaceLow || s <= allowedUntil[op] }
 
-// refuse is asked on the leader before an access enters the log (node.Config.Refuse).
-func (d *diskWatch) refuse(a *fsmpb.Access) fsmpb.Outcome {
-	if op := a.ProtoReflect().WhichOneof(opField); op != nil && !space(d.verdict.Load()).allows(op.Name()) {
-		return fsmpb.Outcome_OUTCOME_NO_SPACE
-	}
-	return 0
+// Refuses reports whether an access must stay out of the log while the disks are in this state.
+func (s Space) Refuses(a *fsmpb.Access) bool {
+	op := a.ProtoReflect().WhichOneof(opField)
+	return op != nil && !s.allows(op.Name())
 }

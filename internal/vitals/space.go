@@ -1,14 +1,14 @@
-package server
+package vitals
 
 import "math"
 
-// space is how much room a disk has left. As disks fill up, the leader refuses more and more
+// Space is how much room a disk has left. As disks fill up, the leader refuses more and more
 // operations, so that what makes room still works on a disk that is nearly full.
-type space uint32
+type Space uint32
 
 // Each state begins below its share in diskMarks.
 const (
-	spaceOK space = iota
+	spaceOK Space = iota
 	spaceWarning
 	spaceLow // from here on allowedUntil decides
 	spaceVeryLow
@@ -24,22 +24,25 @@ var diskMarks = []float64{spaceOK: 100, spaceWarning: 10, spaceLow: 5, spaceVery
 
 const backAbove = 0.5
 
-func (s space) String() string {
+func (s Space) String() string {
 	return []string{"ok", "warning", "low", "very low", "critical"}[min(s, spaceCritical)]
 }
 
-// shortage is the state as in node.Config.Shortage. A disk that only has a warning still has room.
-func (s space) shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
+// Shortage is 0 while a disk has room for puts, and higher the fuller it is. A disk that only has a warning still has room.
+func (s Space) Shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
 
-// after is the state that follows this one, now that so many bytes are free.
-func (s space) after(free, total uint64) space {
+// Shortage is that of the disk in a report.
+func Shortage(r *Report) int { return Space(r.GetDisk()).Shortage() }
+
+// After is the state that follows this one, now that so many bytes are free.
+func (s Space) After(free, total uint64) Space {
 	if total == 0 {
 		return s
 	}
 	percent := 100 * float64(free) / float64(min(total, countedDisk))
 	next := spaceOK
 	for state, mark := range diskMarks {
-		if state := space(state); percent < mark || state <= s && percent < mark+backAbove {
+		if state := Space(state); percent < mark || state <= s && percent < mark+backAbove {
 			next = state
 		}
 	}

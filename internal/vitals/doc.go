@@ -1,0 +1,2 @@
+// Package vitals holds the health of a cluster's members.
+package vitals
