@@ -130,9 +130,9 @@ func (c *leaderClock) time(ctx context.Context, handedBack bool) (time.Time, err
 	if handedBack {
 		c.forgetFaster()
 	}
-	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status *vitals.Report) bool {
-		c.record(s.GetId(), status.GetNodeTime())
-		return c.isConfirmed(others, majority)
-	})
+	asked := c.peers.newInquiry()
+	asked.OnReport = func(r *vitals.Report) { c.record(r.Id, r.NodeTime) }
+	asked.Ask(nil, others...)
+	asked.Await(ctx, func() bool { return c.isConfirmed(others, majority) || asked.Entries(others...).AllAsked() })
 	return c.check(others, majority)
 }

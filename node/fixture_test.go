@@ -31,17 +31,16 @@ type group struct {
 	keys   *seal.Keyring
 	dir    string
 	limit  Limits
-	refuse func(*fsmpb.Access) fsmpb.Outcome
 	late   time.Duration // Timers.LateAnswer
 	timers Timers        // zero fields: raft's as in production, since shorter ones make a busy machine lose its leaders
 	log    *record
 
 	joinedAfter uint64
 	auditKey    []byte
-	opened      func(*Node)            // is called between Open and Start; nil: nothing is
-	receives    func()                 // is called while a node receives a snapshot; nil: nothing is
-	spare       uint64                 // what a node's disk can hold before it is low; 0: plenty
-	free        atomic.Pointer[uint64] // what every node reports as its free space
+	opened      func(*Node)                 // is called between Open and Start; nil: nothing is
+	receives    func()                      // is called while a node receives a snapshot; nil: nothing is
+	space       func() (free, total uint64) // of every node's disk; nil: there is plenty
+	free        atomic.Pointer[uint64]      // what every node reports as its free space
 
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
@@ -108,11 +107,11 @@ func (g *group) config(id string, joining bool) Config {
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
 		Stream: w, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
-		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
+		Now:    func() time.Time { return time.Now().Add(g.offset(id)) },
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}
-	if g.spare > 0 {
-		c.Vitals = vitals.NewOwn(func() (free, total uint64) { return 5<<30 + g.spare, 100 << 30 }, c.Logger)
+	if g.space != nil {
+		c.Vitals = vitals.NewOwn(g.space, c.Logger)
 	}
 	c.Timers.LateAnswer = g.late
 	if g.receives != nil {

@@ -8,16 +8,17 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/succession"
 )
 
 // The tests in this file give each node a table that is out of date for good. No decision in them may rest on that table.
 
-// staleTable answers a node's regular polls. It says that every member is a perfect successor, and knows no mark. Only n3 is full.
-type staleTable struct{ Peers }
+// stalePeers answer a node's regular polls. They say that every member is a perfect successor, and know no mark. Only n3 is full.
+type stalePeers struct{}
 
-func (staleTable) Status(_ context.Context, id, _ string) (*vitals.Report, error) {
+func (stalePeers) Status(_ context.Context, id, _ string) (*vitals.Report, error) {
 	status := &vitals.Report{Id: id, LastIndex: math.MaxUint64}
 	if id == "n3" {
 		status.Disk = 2
@@ -25,14 +26,18 @@ func (staleTable) Status(_ context.Context, id, _ string) (*vitals.Report, error
 	return status, nil
 }
 
-func withStaleTable(n *Node) { n.survey.peers.Peers = staleTable{} }
+func withStaleTable(n *Node) {
+	n.poller.Peers = stalePeers{}
+	all := []*fsmpb.Server{{Id: "n1"}, {Id: "n2"}, {Id: "n3"}}
+	n.poller.Ask(n.Report(), all...)
+	n.poller.Await(context.Background(), func() bool { return n.poller.Entries(all...).AllAsked() })
+}
 
 // newStaleGroup returns three voters, of which n2 is full and n3 has room. The table of their leader n1 says the opposite.
 func newStaleGroup(t *testing.T) sickGroup {
 	t.Helper()
 	g := newSickGroup(t, 3, withStaleTable)
 	g.disks["n2"].leave(4)
-	g.until("the table to fill", func() bool { return len(g.node("n1").survey.latestAnswers()) == 2 })
 	return g
 }
 

@@ -118,15 +118,18 @@ func (h *handover) successor(ctx context.Context, id string) (*fsmpb.Server, err
 	return to, nil
 }
 
-// askVoters returns the status of the other voters. It first notes this node's own status and waits for one tick, so that a healthy
+// askVoters returns fresh reports of the other voters. It first notes this node's own report and waits for one tick, so that a healthy
 // voter has time to reach the noted indexes.
-func (h *handover) askVoters(ctx context.Context) []succession.Answer {
+func (h *handover) askVoters(ctx context.Context) vitals.Entries {
 	own := h.own()
 	others, _ := h.members.otherVoters()
 	if len(others) == 0 || !sleep.For(ctx, succession.Tick) {
 		return nil
 	}
-	return asAnswers(h.peers.askRunning(ctx, others...), own)
+	asked := h.peers.newInquiry()
+	asked.Ask(own, others...)
+	asked.Await(ctx, func() bool { return asked.Entries(others...).AllAsked() })
+	return asked.Entries(others...).Running()
 }
 
 // awaitLog waits until the successor has every entry that this node's log holds now.

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -30,6 +31,7 @@ type leaderBatcher struct {
 	clock    leaderClock
 	marks    marks // of other nodes, for the next entry
 	handover *handover
+	vitals   func() vitals.Table
 	// pending counts the entries whose callers wait for results here.
 	pending *atomic.Int64
 
@@ -147,9 +149,10 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 			e.Check = &fsmpb.Check{Size: size, Root: root[:]}
 		}
 	}
+	space := max(b.vitals().Space(), b.cfg.Vitals.Disk.Lasting())
 	for _, c := range batch {
 		for _, a := range c.accesses {
-			result := b.refuse(a)
+			result := b.refuse(a, space)
 			if refused = append(refused, result); result == nil {
 				e.Accesses = append(e.Accesses, a)
 			}
@@ -159,14 +162,12 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 }
 
 // refuse returns the result of an access that must not enter the log, and nil for any other.
-func (b *leaderBatcher) refuse(a *fsmpb.Access) *fsmpb.Result {
+func (b *leaderBatcher) refuse(a *fsmpb.Access, space vitals.Space) *fsmpb.Result {
 	if err := b.store.State().Validate(a); err != nil {
 		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: err.Error()}
 	}
-	if b.cfg.Refuse != nil {
-		if outcome := b.cfg.Refuse(a); outcome != 0 {
-			return &fsmpb.Result{Outcome: outcome}
-		}
+	if space.Refuses(a) {
+		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_NO_SPACE}
 	}
 	return nil
 }

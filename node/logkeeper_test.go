@@ -87,7 +87,8 @@ func TestShortDiskIsCompactedEarly(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	g := newGroup(t)
-	g.limit, g.spare = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}, raftlog.SegmentSize
+	g.limit = Limits{TrailingEntries: 1, SnapshotInterval: time.Hour}
+	g.space = func() (free, total uint64) { return 5<<30 + raftlog.SegmentSize, 100 << 30 } // one segment before it is low
 	leader := g.start("n1", true, false)
 	segments := g.fillSegment(leader)
 	g.must(g.put(leader, "a"))

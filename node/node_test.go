@@ -223,18 +223,14 @@ func TestBadAccessIsRefusedAlone(t *testing.T) {
 	if got := n.Store().State().Size; got != size+1 {
 		t.Errorf("%d rows for one decided access", got-size)
 	}
-	g.refuse = func(a *fsmpb.Access) fsmpb.Outcome {
-		if a.GetGet().GetPath() == "full" {
-			return fsmpb.Outcome_OUTCOME_NO_SPACE
-		}
-		return 0
-	}
+	g.space = func() (free, total uint64) { return 4, 100 } // room for gets, but not for puts
 	g.stop("n1")
 	n = g.start("n1", false, false)
 	g.leader()
 	size = n.Store().State().Size
-	full := proto.Clone(good).(*fsmpb.Access)
-	full.GetGet().Path, good.Salt = "full", nil
+	full := putOf("full")
+	asAgent(full)
+	good.Salt = nil
 	results, _, err = n.Do(t.Context(), []*fsmpb.Access{full, good})
 	if err != nil || results[0].GetOutcome() != fsmpb.Outcome_OUTCOME_NO_SPACE || results[1].GetOutcome() != fsmpb.Outcome_OUTCOME_NOT_FOUND {
 		t.Errorf("an access that the node refuses, and another: %v %v", results, err)

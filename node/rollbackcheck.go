@@ -125,11 +125,11 @@ func (c *rollbackCheck) askMembers(ctx context.Context) error {
 }
 
 // askOnce asks everyone once, and reports whether enough have answered by now. It waits for all of them
-// until askTimeout: more answers than needed show more. It returns ErrRemoved where nobody knows this node
+// until vitals.AskTimeout: more answers than needed show more. It returns ErrRemoved where nobody knows this node
 // any more, ErrForeign where they are another cluster, and ErrLeftBehind where one of them was recovered
 // without this node and the others are no majority.
 func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, vitals.AskTimeout)
 	defer cancel()
 	c.mu.Lock()
 	peers := maps.Clone(c.peers)

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
@@ -12,7 +13,7 @@ const newLogBytes = 2 * raftlog.SegmentSize
 
 // missingBytes returns how much space a follower is known to lack for a snapshot. It keeps its old store until it has all of the new one.
 func (s *raftRunner) missingBytes(ctx context.Context, id, addr string, size uint64) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, vitals.AskTimeout)
 	defer cancel()
 	status, err := s.cfg.Peers.Status(ctx, id, addr)
 	if err != nil || status.DiskFreeBytes == nil {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -14,7 +13,6 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/issuetime"
-	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -90,18 +88,18 @@ func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
 		return v.GetNotAfter() < time.Now().Add(-keepExpired).Unix() || st.TrustDomain != "" && !isWatched(st, id, time.Unix(v.GetNotBefore(), 0))
 	})
 	maps.DeleteFunc(w.agents, func(id string, _ bool) bool { return w.latest[id] == nil })
-	return maps.Clone(w.latest)
+	return maps.Collect(maps.All(w.latest)) // never nil
 }
 
 // alerting counts the expiring certificates that are worth an alert. An agent's is not: the agent may be gone for good, or still use
 // a connection from before its renewal.
-func (w *certWatch) alerting(st *fsm.State) int {
-	return len(slices.DeleteFunc(w.expiring(st), func(c *hexrv1.ExpiringCertificate) bool { return isAgent(st, c.GetSpiffeId()) }))
+func alerting(st *fsm.State, known map[string]*clusterpb.Validity) int {
+	return len(slices.DeleteFunc(expiring(known), func(c *hexrv1.ExpiringCertificate) bool { return isAgent(st, c.GetSpiffeId()) }))
 }
 
 // expiring returns the certificates that are due for renewal, the earliest first.
-func (w *certWatch) expiring(st *fsm.State) (due []*hexrv1.ExpiringCertificate) {
-	for id, v := range w.known(st) {
+func expiring(known map[string]*clusterpb.Validity) (due []*hexrv1.ExpiringCertificate) {
+	for id, v := range known {
 		if end := time.Unix(v.GetNotAfter(), 0); time.Now().After(issuetime.RenewBy(time.Unix(v.GetNotBefore(), 0), end)) {
 			due = append(due, &hexrv1.ExpiringCertificate{SpiffeId: id, ExpiresAt: timestamppb.New(end)})
 		}
@@ -121,18 +119,12 @@ func (i *nodeIdentity) noteCertificate(id string, notBefore, notAfter time.Time)
 	}
 }
 
-// certificates returns what this node tells other members. It adds its own certificate, since a renewal causes no new handshake.
+// certificates returns the ones that this node knows. It adds its own, since a renewal causes no new handshake.
 func (s *status) certificates() map[string]*clusterpb.Validity {
 	st := s.node.Store().State()
-	if life := s.svid.life(); life != nil {
-		s.certs.note(st, fsm.NodeSPIFFEID(st.TrustDomain, s.nodeID), life.begin, life.end)
+	known, id := s.certs.known(st), fsm.NodeSPIFFEID(st.TrustDomain, s.nodeID)
+	if life := s.svid.life(); life != nil && life.end.Sub(life.begin) >= minWatchedLife && isWatched(st, id, life.begin) {
+		known[id] = &clusterpb.Validity{NotBefore: life.begin.Unix(), NotAfter: life.end.Unix()}
 	}
-	return s.certs.known(st)
-}
-
-// exchangeCertificates asks the other members at the start, and then every minute.
-func (s *status) exchangeCertificates(ctx context.Context) {
-	for running := true; running; running = sleep.For(ctx, time.Minute) {
-		s.askAll(ctx)
-	}
+	return known
 }

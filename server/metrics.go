@@ -22,13 +22,13 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.gauge("raft_leader", "1 if this node leads.", func() float64 { return bit(st.node.Leads()) })
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
-	m.addDisk(st.disk)
+	m.addDisk(st.disk, st.node.Vitals)
 	m.addIntegrity(st.node.Report)
 	m.gauge("store_bytes", "Size of this node's store, which is about that of a snapshot.", func() float64 {
 		return float64(st.node.Store().Size())
 	})
 	m.gauge("certificates_expiring", "Long-lived certificates of nodes, operators and services that are due for renewal.", func() float64 {
-		return float64(st.certs.alerting(st.node.Store().State()))
+		return float64(alerting(st.node.Store().State(), st.certificates()))
 	})
 	m.gauge("backups_short_of_space", "1 if the volume of a backup service holds fewer backups than its --keep.", func() float64 {
 		return bit(st.backups.shortOfSpace())
@@ -137,23 +137,26 @@ func (m metrics) addState(state func() *fsm.State) {
 	})
 }
 
-func (m metrics) addDisk(disk *diskWatch) {
+func (m metrics) addDisk(disk *vitals.Disk, table func() vitals.Table) {
 	m.gauge("disk_free_ratio", "Share of the data directory's file system that is free.", func() float64 {
-		free, total := disk.own.Measure()
+		free, total := disk.Measure()
 		if total == 0 {
 			return 0
 		}
 		return float64(free) / float64(total)
 	})
 	m.gauge("disk_free_bytes", "Free space in the data directory's file system.", func() float64 {
-		free, _ := disk.own.Measure()
+		free, _ := disk.Measure()
 		return float64(free)
 	})
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
-		return float64(disk.own.Space())
+		return float64(disk.Space())
 	})
 	m.gauge("disk_verdict", "On the leader: the state that decides what is refused, of its own and a majority's disks.", func() float64 {
-		return float64(disk.verdict.Load())
+		if t := table(); t.Self.Leads() {
+			return float64(max(t.Space(), disk.Lasting()))
+		}
+		return float64(disk.Space())
 	})
 }
 

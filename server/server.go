@@ -48,7 +48,6 @@ type Server struct {
 	locator       membership.Locator
 	listener      *cluster.Listener
 	vitals        *vitals.Own
-	disk          *diskWatch
 	node          *node.Node
 	membership    membership.Config
 	memberService membership.Service

@@ -20,8 +20,10 @@ const (
 
 // Facts are what a node knows at one tick.
 type Facts struct {
-	Self   *vitals.Report
-	Voters int // how many there are, including this node
+	// Table comes from the regular poll. It is recent enough to find a symptom, but not to choose a successor.
+	vitals.Table
+	// Fresh has an entry for each other voter, with only what that voter has said since the symptom began.
+	Fresh vitals.Entries
 
 	Entry          uint64        // identifies the log entry that the leader is working on; 0: there is none
 	StuckAfter     time.Duration // how long one entry may take before it counts as stuck
@@ -29,22 +31,14 @@ type Facts struct {
 	UnreachedAfter time.Duration // how long the leader may go without such a call before it counts as unreachable
 
 	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
-
-	MajorityShortage int      // the vitals.Shortage of a majority of the voters is this or lower
-	Survey           []Answer // from the regular poll of the voters; recent enough to find a symptom, but not to choose a successor
-
-	Answers  []Answer // each voter's latest answer since the symptom began
-	AskedAll bool     // since the symptom began, the request to each voter has either been answered or failed
 }
-
-func (f Facts) majority() int { return f.Voters/2 + 1 }
 
 // canBeReplaced reports whether this node leads, and the other voters could form a quorum without it. With one or two voters, every
 // quorum needs this node, so a sick node would hold up the cluster as a follower too.
-func (f Facts) canBeReplaced() bool { return f.Self.Leads() && f.Voters > f.majority() }
+func (f Facts) canBeReplaced() bool { return f.Self.Leads() && len(f.Others) >= f.Majority() }
 
 // Decision is the result of Decide. It is empty for a healthy leader and for a follower. If it has a symptom but no successor, the
-// node stays leader for now. The node must then ask the other voters for their status, and pass it in Facts.Answers at the next tick.
+// node stays leader for now. The node must then ask the other voters for their reports, and pass those in Facts.Fresh at the next tick.
 type Decision struct {
 	Why       Symptom
 	Successor string
@@ -85,21 +79,21 @@ func Decide(m Memory, f Facts) (Memory, Decision) {
 // voters must include a majority that would serve better than the leader. And the leader must have been sick for long enough to
 // justify the time that this majority needs for an election (see electionWrites).
 func (m *Memory) healthierVoter(f Facts, why Symptom) string {
-	healthy := where(f.Answers, matchesLeader)
+	healthy := f.Fresh.Running().Where(matchesLeader)
 	if why == SlowerDisk {
-		healthy = where(healthy, isMuchQuicker)
+		healthy = healthy.Where(isMuchQuicker)
 	}
-	if len(healthy) < f.majority() {
+	if len(healthy) < f.Majority() {
 		return ""
 	}
-	electors := where(healthy, func(a Answer) bool { return electionWrites*a.Writes().Latest < quickElection+m.lost })
+	electors := healthy.Where(func(a vitals.Entry) bool { return electionWrites*a.Writes().Latest < quickElection+m.lost })
 	m.lost += Tick
-	if len(electors) < f.majority() {
+	if len(electors) < f.Majority() {
 		return ""
 	}
-	candidates := where(electors, hasRightClock(f.Answers))
+	candidates := electors.Where(hasRightClock(f.Fresh.Running()))
 	isStuck := why == StuckEntry || why == StuckWrite
-	if ahead := where(candidates, hasAppliedMore); isStuck && len(ahead) > 0 { // a voter that has applied no more may hang at the same entry
+	if ahead := candidates.Where(hasAppliedMore); isStuck && len(ahead) > 0 { // a voter that has applied no more may hang at the same entry
 		candidates = ahead
 	}
 	best := bestOf(candidates)
@@ -113,11 +107,11 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 // require a healthy majority among the others: a node that is only low on space still counts towards the next leader's quorum.
 // It waits until all voters have answered or failed to. Otherwise it would choose the first voter that answers, instead of the best.
 func roomierVoter(f Facts) string {
-	if !f.AskedAll {
+	if !f.Fresh.AllAsked() {
 		return ""
 	}
-	roomier := where(f.Answers, func(a Answer) bool { return vitals.Shortage(a.Report) < vitals.Shortage(f.Self) && !a.CatchingUp })
-	return bestOf(where(roomier, hasRightClock(f.Answers))).GetId()
+	roomier := f.Fresh.Running().Where(func(a vitals.Entry) bool { return vitals.Shortage(a.Report) < vitals.Shortage(f.Self) && !a.CatchingUp })
+	return bestOf(roomier.Where(hasRightClock(f.Fresh.Running()))).GetId()
 }
 
 // snapshotSender returns a successor that can send the snapshot that this leader cannot, or "". Like roomierVoter, it does not
@@ -126,11 +120,11 @@ func roomierVoter(f Facts) string {
 // It leaves out two kinds of voter, so that leadership cannot go round in circles. One has itself failed to send a snapshot, and
 // reports that in its status. The other is so short of disk space that it would hand leadership back for that reason.
 func snapshotSender(f Facts) string {
-	if !f.AskedAll {
+	if !f.Fresh.AllAsked() {
 		return ""
 	}
-	able := where(f.Answers, func(a Answer) bool {
-		return matchesLeader(a) && !a.CannotSendSnapshot && vitals.Shortage(a.Report) <= f.MajorityShortage
+	able := f.Fresh.Running().Where(func(a vitals.Entry) bool {
+		return matchesLeader(a) && !a.CannotSendSnapshot && vitals.Shortage(a.Report) <= f.Space().Shortage()
 	})
-	return bestOf(where(able, hasRightClock(f.Answers))).GetId()
+	return bestOf(able.Where(hasRightClock(f.Fresh.Running()))).GetId()
 }

@@ -40,7 +40,7 @@ func sickness(chance *rand.Rand) (f faults, bound time.Duration) {
 		return faults{shortage: 1 + chance.IntN(3)}, asking
 	}
 	write := between(chance, 100*ms, 3*time.Second).Truncate(step)
-	return faults{nextWrite: always(write)}, 3*time.Second + write + surveyEvery + asking
+	return faults{nextWrite: always(write)}, 3*time.Second + write + pollEvery + asking
 }
 
 func TestLoneSickLeaderGoesWithinItsBound(t *testing.T) {
@@ -97,8 +97,8 @@ func sicknessOrWrongClock(chance *rand.Rand) faults {
 }
 
 // isWorse does not use the ranking: it reports whether a is worse than b in some respect, and better in none.
-func isWorse(a, b Answer) bool {
-	isBehind := func(v Answer) bool { return v.LastIndex < v.Asker.LastIndex || v.Applied < v.Asker.Applied }
+func isWorse(a, b vitals.Entry) bool {
+	isBehind := func(v vitals.Entry) bool { return v.LastIndex < v.Asker.LastIndex || v.Applied < v.Asker.Applied }
 	noBetter := vitals.Shortage(a.Report) >= vitals.Shortage(b.Report) && a.Writes().Slow >= b.Writes().Slow && a.Writes().Delay >= b.Writes().Delay && a.Writes().Latest >= b.Writes().Latest
 	differs := isBehind(a) || vitals.Shortage(a.Report) != vitals.Shortage(b.Report) || a.Writes() != b.Writes()
 	return !isBehind(b) && noBetter && differs
@@ -109,8 +109,8 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 		seen := map[Symptom]bool{}
 		c.onHandOver = func(f Facts, d Decision) {
 			seen[d.Why] = true
-			chosen := f.Answers[slices.IndexFunc(f.Answers, func(a Answer) bool { return a.Id == d.Successor })]
-			for _, other := range f.Answers {
+			chosen := f.Fresh.Running()[slices.IndexFunc(f.Fresh.Running(), func(a vitals.Entry) bool { return a.Id == d.Successor })]
+			for _, other := range f.Fresh.Running() {
 				isStuck := d.Why == StuckEntry || d.Why == StuckWrite
 				mayHangToo := isStuck && other.Applied <= other.Asker.Applied && chosen.Applied > other.Applied
 				if isWorse(chosen, other) && !mayHangToo {
@@ -135,14 +135,14 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 
 func TestLeaderStaysAmongSimilarDisks(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster, chance *rand.Rand) {
-		var similar bool          // the delays were within a factor of ten at the last survey
+		var similar bool          // the delays were within a factor of ten at the last poll
 		var tempted time.Duration // how long that was so while the leader had the longest delay, of over 3 s
 		c.onHandOver = func(_ Facts, d Decision) {
 			if similar {
 				t.Fatalf("at %s, the leader decided %+v", c.now, d)
 			}
 		}
-		for ; c.now < simulated; c.run(surveyEvery) {
+		for ; c.now < simulated; c.run(pollEvery) {
 			var delays []time.Duration
 			for _, n := range c.nodes {
 				if c.now%(2*time.Minute) == 0 {
@@ -153,7 +153,7 @@ func TestLeaderStaysAmongSimilarDisks(t *testing.T) {
 			longest := slices.Max(delays)
 			similar = longest <= 10*slices.Min(delays)
 			if similar && longest > 3*time.Second && longest == c.status(c.leader).Writes().Delay {
-				tempted += surveyEvery
+				tempted += pollEvery
 			}
 		}
 		if tempted < 10*time.Minute {

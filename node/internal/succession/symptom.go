@@ -30,7 +30,7 @@ func (m *Memory) sickness(f Facts) Symptom {
 		return StuckEntry
 	case m.unreachedFor >= f.UnreachedAfter:
 		return Unreached
-	case m.now >= m.nextTryIfSlower && !f.lacksCPU() && len(where(f.Survey, isMuchQuicker)) >= f.majority():
+	case m.now >= m.nextTryIfSlower && !f.lacksCPU() && len(f.Others.Running().Where(isMuchQuicker)) >= f.Majority():
 		return SlowerDisk
 	}
 	return None
@@ -44,7 +44,7 @@ func (f Facts) lacksCPU() bool { return 2*f.Self.CpuDelay >= f.Self.GetWriteDela
 // lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then would another leader refuse
 // fewer calls, because every leader refuses the calls for which a majority has no room.
 func (m *Memory) lacksSpace(f Facts) bool {
-	return m.now >= m.nextTryIfFull && vitals.Shortage(f.Self) > f.MajorityShortage
+	return m.now >= m.nextTryIfFull && vitals.Shortage(f.Self) > f.Space().Shortage()
 }
 
 // owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send.

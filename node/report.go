@@ -15,7 +15,7 @@ func (n *Node) Report() *vitals.Report {
 		NodeTime:   n.cfg.Now().UnixNano(),
 		Applied:    n.store.State().Index,
 		CatchingUp: !n.catchUp.done.Load(),
-		CutOff:     n.Contact().CutOff,
+		CutOff:     n.poller.cutOff.Load(),
 	}
 	n.describeRaft(r)
 	n.describeFiles(r)
