@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // TestMembersOfOld: a node that lags has read in its log that three nodes vote. Two of them lost their disks since, and
@@ -32,6 +34,33 @@ func TestMembersOfOld(t *testing.T) {
 	for _, a := range answers {
 		if a.Member.GetVoter() != (a.Member.GetId() == "n1") {
 			t.Errorf("%s votes: %t", a.Member.GetId(), a.Member.GetVoter())
+		}
+	}
+}
+
+// TestFailuresBorne: each word is a member. Only voters that keep up count towards the failures that the cluster tolerates.
+func TestFailuresBorne(t *testing.T) {
+	for scenario, want := range map[string]uint32{
+		"leader":                                     0,
+		"leader follower follower":                   1,
+		"leader follower down":                       0,
+		"leader follower starting":                   0,
+		"leader follower behind":                     0,
+		"leader follower nonvoter":                   0,
+		"leader follower follower follower follower": 2,
+		"leader follower follower follower behind":   1,
+		"leader follower down down down":             0,
+	} {
+		var answers []memberStatus
+		for word := range strings.FieldsSeq(scenario) {
+			a := memberStatus{Member: &clusterpb.Member{Voter: word != "nonvoter"}, Value: &vitals.Report{Role: word, CatchingUp: word == "behind"}}
+			if word == "down" {
+				a.Value, a.Err = nil, errors.New("down")
+			}
+			answers = append(answers, a)
+		}
+		if got := summarize(answers); got.GetFailuresBorne() != want || len(got.GetMembers()) != len(answers) {
+			t.Errorf("%s: %v", scenario, got)
 		}
 	}
 }
