@@ -184,23 +184,19 @@ func TestOneDiskIsLow(t *testing.T) {
 	testcluster.Until(t, "another node to lead", func() bool { return cluster.Leader() != old })
 	testcluster.Until(t, "puts to pass", func() bool { return put() == nil })
 	throughOld := cluster.Client(bot, old)
-	testcluster.Until(t, "a put through the node whose disk is low", func() bool { // it may win an election, and lead for a second
-		_, err := throughOld.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
-		if err != nil && !isLow(err) {
-			t.Fatalf("a put through the node whose disk is low: %v", err)
-		}
-		return err == nil
-	})
+	if _, err := throughOld.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
+		t.Fatalf("a put through the node whose disk is low: %v", err)
+	}
 	second := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[old]
 	disks[second].leave(1)
 	shows(second, "critical")
 	for id := range disks {
 		at := cluster.Client(bot, id)
-		testcluster.Until(t, "puts at "+id+" to be refused", func() bool { // a new leader looks at the disks first
+		testcluster.Until(t, "puts at "+id+" to be refused", func() bool { // the leader learns of that disk at its next poll
 			_, err := at.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
 			return isLow(err)
 		})
-		testcluster.Until(t, "gets at "+id+" to pass", func() bool { // a majority has 2 %, and another one leads soon if the leader has less
+		testcluster.Until(t, "gets at "+id+" to pass", func() bool { // a majority has 2 %
 			_, err := at.Get(t.Context(), "k")
 			return err == nil
 		})

@@ -149,7 +149,7 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 			e.Check = &fsmpb.Check{Size: size, Root: root[:]}
 		}
 	}
-	space := max(b.vitals().Space(), b.cfg.Vitals.Disk.Lasting())
+	space := b.vitals().Space()
 	for _, c := range batch {
 		for _, a := range c.accesses {
 			result := b.refuse(a, space)
@@ -162,6 +162,8 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 }
 
 // refuse returns the result of an access that must not enter the log, and nil for any other.
+//
+// space is that of a majority. This node's own disk counts no more than a follower's, since it stores the same entries either way.
 func (b *leaderBatcher) refuse(a *fsmpb.Access, space vitals.Space) *fsmpb.Result {
 	if err := b.store.State().Validate(a); err != nil {
 		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: err.Error()}

@@ -152,11 +152,11 @@ func (m metrics) addDisk(disk *vitals.Disk, table func() vitals.Table) {
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
 		return float64(disk.Space())
 	})
-	m.gauge("disk_verdict", "On the leader: the state that decides what is refused, of its own and a majority's disks.", func() float64 {
+	m.gauge("disk_verdict", "On the leader: the state of a majority's disks, which decides what is refused. 0 on other nodes.", func() float64 {
 		if t := table(); t.Self.Leads() {
-			return float64(max(t.Space(), disk.Lasting()))
+			return float64(t.Space())
 		}
-		return float64(disk.Space())
+		return 0
 	})
 }
 

@@ -18,14 +18,10 @@ type Disk struct {
 
 	log   *slog.Logger
 	space atomic.Uint32 // the Space at the last look
-	was   atomic.Uint32 // the Space at the look before
 }
 
 // Space returns the state at the last look.
 func (d *Disk) Space() Space { return Space(d.space.Load()) }
-
-// Lasting returns the state that the last two looks both found.
-func (d *Disk) Lasting() Space { return min(d.Space(), Space(d.was.Load())) }
 
 // SpareBytes measures how much more the disk can hold before it is low. The result is negative once it is.
 func (d *Disk) SpareBytes() int64 { return spareBytes(d.Measure()) }
@@ -42,13 +38,12 @@ func (d *Disk) Look() {
 	free, total := d.Measure()
 	was := d.Space()
 	now := was.After(free, total)
-	d.was.Store(uint32(was))
 	d.space.Store(uint32(now))
 	text := map[Space]string{
 		spaceWarning:  "the data disk is filling up; puts will soon be refused",
-		spaceLow:      "the data disk is nearly full; puts are refused if this affects the leader or a majority",
+		spaceLow:      "the data disk is nearly full; puts are refused if this affects a majority",
 		spaceVeryLow:  "the data disk is nearly full; reads will soon be refused too",
-		spaceCritical: "the data disk is full; reads, puts and backups are refused if this affects the leader or a majority",
+		spaceCritical: "the data disk is full; reads, puts and backups are refused if this affects a majority",
 	}[now]
 	switch {
 	case now > was:

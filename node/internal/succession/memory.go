@@ -8,7 +8,7 @@ const (
 	// A leader whose disk is only slower than the others still serves calls. So if a sick leader hands over and is elected again,
 	// it ignores the symptom SlowerDisk until a minute has passed since that hand-over.
 	slowerHold = time.Minute
-	// A leader that is short of disk space refuses every put, so it tries to hand over every second.
+	// A leader that is short of disk space stops once that disk is full, so it tries to hand over every second.
 	retryIfFullAfter = time.Second
 	// After a minute without sickness, Memory.lost starts again at zero. So an old stall does not help to justify a slow election.
 	forgetAfter = time.Minute

@@ -41,8 +41,8 @@ func (m *Memory) sickness(f Facts) Symptom {
 // work, and wait for a processor just as long.
 func (f Facts) lacksCPU() bool { return 2*f.Self.CpuDelay >= f.Self.GetWriteDelay() }
 
-// lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then would another leader refuse
-// fewer calls, because every leader refuses the calls for which a majority has no room.
+// lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then does it accept calls that
+// its own disk has no room for, because every leader refuses just the calls for which a majority has no room.
 func (m *Memory) lacksSpace(f Facts) bool {
 	return m.now >= m.nextTryIfFull && vitals.Shortage(f.Self) > f.Space().Shortage()
 }

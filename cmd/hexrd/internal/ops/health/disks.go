@@ -60,7 +60,7 @@ func diskRefusal(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	for _, r := range diskRefusals {
 		switch {
 		case m == nil && slices.Contains(r.states, s.GetDisk()):
-			return r.calls + " are refused (DISK_LOW), unless the leader and most voters have more disk space than " + s.GetNode()
+			return r.calls + " are refused (DISK_LOW), unless most voters have more disk space than " + s.GetNode()
 		case m != nil && clusterIsIn(r.states, m):
 			return r.calls + " are refused (DISK_LOW) until the disks have more space"
 		}
@@ -68,14 +68,14 @@ func diskRefusal(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	return ""
 }
 
-// clusterIsIn reports whether the leader's disk, or the disks of at least half of the voters, are in one of the states.
+// clusterIsIn reports whether the disks of at least half of the voters are in one of the states.
 func clusterIsIn(states []string, m *hexrv1.MembersResponse) bool {
 	var voters uint32
 	for _, n := range m.GetMembers() {
 		if n.GetSuffrage() != "voter" || !slices.Contains(states, n.GetDisk()) {
 			continue
 		}
-		if voters++; n.GetState() == "leader" || 2*voters >= m.GetVoters() {
+		if voters++; 2*voters >= m.GetVoters() {
 			return true
 		}
 	}

@@ -67,10 +67,10 @@ func TestStatusSaysWhatFullDisksRefuse(t *testing.T) {
 	}
 	const reads, puts = "reads, puts and backups are refused", "puts and new rotations are refused"
 	for disks, want := range map[[3]string]string{
-		{"critical", "ok", "ok"}:          reads,
+		{"critical", "ok", "ok"}:          "the disk of n1",
 		{"ok", "critical", "critical"}:    reads,
 		{"ok", "low", "critical"}:         puts,
-		{"very low", "ok", "ok"}:          puts,
+		{"very low", "low", "ok"}:         puts,
 		{"ok", "ok", "critical"}:          "the disk of n3",
 		{"warning", "warning", "warning"}: "the disk of n1",
 	} {
