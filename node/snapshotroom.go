@@ -8,19 +8,23 @@ import (
 )
 
 // newLogBytes is what a follower needs beside a snapshot. raft-wal allocates one segment when the log is emptied and another for the
-// next entry, and the old ones are removed only afterwards.
+// next entry, and the old ones are removed only afterwards. The alert HexrdNoRoomForSnapshot has this number too.
 const newLogBytes = 2 * raftlog.SegmentSize
 
-// missingBytes returns how much space a follower is known to lack for a snapshot. It keeps its old store until it has all of the new one.
-func (s *raftRunner) missingBytes(ctx context.Context, id, addr string, size uint64) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, vitals.AskTimeout)
-	defer cancel()
-	status, err := s.cfg.Peers.Status(ctx, id, addr)
-	if err != nil || status.DiskFreeBytes == nil {
+// MissingBytes returns how much space a node is known to lack for a snapshot. It keeps its old store until it has all of the new one.
+func MissingBytes(r *vitals.Report, size uint64) uint64 {
+	if r == nil || r.DiskFreeBytes == nil {
 		return 0
 	}
 	needed := size + newLogBytes
-	return needed - min(needed, status.GetDiskFreeBytes())
+	return needed - min(needed, r.GetDiskFreeBytes())
+}
+
+func (s *raftRunner) missingBytes(ctx context.Context, id, addr string, size uint64) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, vitals.AskTimeout)
+	defer cancel()
+	report, _ := s.cfg.Peers.Status(ctx, id, addr) // nil after an error
+	return MissingBytes(report, size)
 }
 
 // lacksRoom reports whether a snapshot is known not to fit on a follower's disk, and logs how much is missing.

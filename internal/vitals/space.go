@@ -28,11 +28,8 @@ func (s Space) String() string {
 	return []string{"ok", "warning", "low", "very low", "critical"}[min(s, spaceCritical)]
 }
 
-// Shortage is 0 while a disk has room for puts, and higher the fuller it is. A disk that only has a warning still has room.
-func (s Space) Shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
-
-// Shortage is that of the disk in a report.
-func Shortage(r *Report) int { return Space(r.GetDisk()).Shortage() }
+// shortage is 0 while a disk has room for puts, and higher the fuller it is. A disk that only has a warning still has room.
+func (s Space) shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
 
 // After is the state that follows this one, now that so many bytes are free.
 func (s Space) After(free, total uint64) Space {

@@ -96,7 +96,7 @@ func TestRenewalsOnFullDisks(t *testing.T) {
 
 func TestShortageBeginsWherePutsEnd(t *testing.T) {
 	for s, want := range map[Space]int{spaceOK: 0, spaceWarning: 0, spaceLow: 1, spaceVeryLow: 2, spaceCritical: 3} {
-		if got := s.Shortage(); got != want || s.allows("put") != (got == 0) {
+		if got := s.shortage(); got != want || s.allows("put") != (got == 0) {
 			t.Errorf("%s is a shortage of %d", s, got)
 		}
 	}

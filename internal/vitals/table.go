@@ -26,6 +26,9 @@ type Entry struct {
 	Asker *Report
 }
 
+// Shortage is 0 while the member's disk has room for puts, and higher the fuller it is.
+func (e Entry) Shortage() int { return Space(e.GetDisk()).shortage() }
+
 // Entries are those of several members.
 type Entries []Entry
 
@@ -44,7 +47,7 @@ func (all Entries) AllAsked() bool {
 	return !slices.ContainsFunc(all, func(e Entry) bool { return e.AskedAt.IsZero() })
 }
 
-// Majority returns how many voters are one. Like the other methods, it counts this node as a voter.
+// Majority returns how many voters form a majority. Like the other methods, it counts this node as a voter.
 func (t Table) Majority() int { return (1+len(t.Others))/2 + 1 }
 
 func (t Table) reachesMajority() bool { return 1+len(t.Others.Running()) >= t.Majority() }
@@ -81,4 +84,9 @@ func (t Table) Space() Space {
 	}
 	slices.Sort(states)
 	return states[t.Majority()-1]
+}
+
+// Shortages returns the Entry.Shortage of this node's disk, and that of the majority's Space.
+func (t Table) Shortages() (own, majority int) {
+	return Space(t.Self.Disk).shortage(), t.Space().shortage()
 }

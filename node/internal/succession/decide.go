@@ -33,6 +33,9 @@ type Facts struct {
 	RefusedSnapshotIn uint64 // the last term in which a follower needed a snapshot that this node could not send
 }
 
+// answers returns the fresh reports of the voters that could succeed this node.
+func (f Facts) answers() vitals.Entries { return f.Fresh.Running() }
+
 // canBeReplaced reports whether this node leads, and the other voters could form a quorum without it. With one or two voters, every
 // quorum needs this node, so a sick node would hold up the cluster as a follower too.
 func (f Facts) canBeReplaced() bool { return f.Self.Leads() && len(f.Others) >= f.Majority() }
@@ -79,7 +82,7 @@ func Decide(m Memory, f Facts) (Memory, Decision) {
 // voters must include a majority that would serve better than the leader. And the leader must have been sick for long enough to
 // justify the time that this majority needs for an election (see electionWrites).
 func (m *Memory) healthierVoter(f Facts, why Symptom) string {
-	healthy := f.Fresh.Running().Where(matchesLeader)
+	healthy := f.answers().Where(matchesLeader)
 	if why == SlowerDisk {
 		healthy = healthy.Where(isMuchQuicker)
 	}
@@ -91,7 +94,7 @@ func (m *Memory) healthierVoter(f Facts, why Symptom) string {
 	if len(electors) < f.Majority() {
 		return ""
 	}
-	candidates := electors.Where(hasRightClock(f.Fresh.Running()))
+	candidates := electors.Where(hasRightClock(f.answers()))
 	isStuck := why == StuckEntry || why == StuckWrite
 	if ahead := candidates.Where(hasAppliedMore); isStuck && len(ahead) > 0 { // a voter that has applied no more may hang at the same entry
 		candidates = ahead
@@ -110,8 +113,9 @@ func roomierVoter(f Facts) string {
 	if !f.Fresh.AllAsked() {
 		return ""
 	}
-	roomier := f.Fresh.Running().Where(func(a vitals.Entry) bool { return vitals.Shortage(a.Report) < vitals.Shortage(f.Self) && !a.CatchingUp })
-	return bestOf(roomier.Where(hasRightClock(f.Fresh.Running()))).GetId()
+	own, _ := f.Shortages()
+	roomier := f.answers().Where(func(a vitals.Entry) bool { return a.Shortage() < own && !a.CatchingUp })
+	return bestOf(roomier.Where(hasRightClock(f.answers()))).GetId()
 }
 
 // snapshotSender returns a successor that can send the snapshot that this leader cannot, or "". Like roomierVoter, it does not
@@ -123,8 +127,9 @@ func snapshotSender(f Facts) string {
 	if !f.Fresh.AllAsked() {
 		return ""
 	}
-	able := f.Fresh.Running().Where(func(a vitals.Entry) bool {
-		return matchesLeader(a) && !a.CannotSendSnapshot && vitals.Shortage(a.Report) <= f.Space().Shortage()
+	_, majority := f.Shortages()
+	able := f.answers().Where(func(a vitals.Entry) bool {
+		return matchesLeader(a) && !a.CannotSendSnapshot && a.Shortage() <= majority
 	})
-	return bestOf(able.Where(hasRightClock(f.Fresh.Running()))).GetId()
+	return bestOf(able.Where(hasRightClock(f.answers()))).GetId()
 }

@@ -99,8 +99,8 @@ func sicknessOrWrongClock(chance *rand.Rand) faults {
 // isWorse does not use the ranking: it reports whether a is worse than b in some respect, and better in none.
 func isWorse(a, b vitals.Entry) bool {
 	isBehind := func(v vitals.Entry) bool { return v.LastIndex < v.Asker.LastIndex || v.Applied < v.Asker.Applied }
-	noBetter := vitals.Shortage(a.Report) >= vitals.Shortage(b.Report) && a.Writes().Slow >= b.Writes().Slow && a.Writes().Delay >= b.Writes().Delay && a.Writes().Latest >= b.Writes().Latest
-	differs := isBehind(a) || vitals.Shortage(a.Report) != vitals.Shortage(b.Report) || a.Writes() != b.Writes()
+	noBetter := a.Shortage() >= b.Shortage() && a.Writes().Slow >= b.Writes().Slow && a.Writes().Delay >= b.Writes().Delay && a.Writes().Latest >= b.Writes().Latest
+	differs := isBehind(a) || a.Shortage() != b.Shortage() || a.Writes() != b.Writes()
 	return !isBehind(b) && noBetter && differs
 }
 
@@ -109,8 +109,8 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 		seen := map[Symptom]bool{}
 		c.onHandOver = func(f Facts, d Decision) {
 			seen[d.Why] = true
-			chosen := f.Fresh.Running()[slices.IndexFunc(f.Fresh.Running(), func(a vitals.Entry) bool { return a.Id == d.Successor })]
-			for _, other := range f.Fresh.Running() {
+			chosen := f.answers()[slices.IndexFunc(f.answers(), func(a vitals.Entry) bool { return a.Id == d.Successor })]
+			for _, other := range f.answers() {
 				isStuck := d.Why == StuckEntry || d.Why == StuckWrite
 				mayHangToo := isStuck && other.Applied <= other.Asker.Applied && chosen.Applied > other.Applied
 				if isWorse(chosen, other) && !mayHangToo {

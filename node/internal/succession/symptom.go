@@ -1,7 +1,5 @@
 package succession
 
-import "github.com/hexrdev/hexrd/internal/vitals"
-
 // Symptom says why a leader should hand over. Its text appears in the node's log messages.
 type Symptom string
 
@@ -44,7 +42,8 @@ func (f Facts) lacksCPU() bool { return 2*f.Self.CpuDelay >= f.Self.GetWriteDela
 // lacksSpace reports whether this leader is shorter of disk space than a majority of the voters. Only then does it accept calls that
 // its own disk has no room for, because every leader refuses just the calls for which a majority has no room.
 func (m *Memory) lacksSpace(f Facts) bool {
-	return m.now >= m.nextTryIfFull && vitals.Shortage(f.Self) > f.Space().Shortage()
+	own, majority := f.Shortages()
+	return m.now >= m.nextTryIfFull && own > majority
 }
 
 // owesSnapshot reports whether a follower waits for a snapshot that this leader cannot send.
