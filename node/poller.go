@@ -22,7 +22,7 @@ const (
 // Vitals returns what this node knows about its own health and that of the other voters. It waits for no disk and no other node.
 func (n *Node) Vitals() vitals.Table { return n.poller.table() }
 
-// poller keeps the table of the members' health up to date. It is the only part of a healthy node that keeps asking the others.
+// poller keeps the table of the members' health up to date.
 type poller struct {
 	*vitals.Inquiry
 	members *members
