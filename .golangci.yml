@@ -61,9 +61,9 @@ linters:
         node:
           files: ["**/node/*.go"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/node/, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/node/, github.com/hexrdev/hexrd/cluster/clusterpb, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "node imports store, fsm, audit and seal; server connects it to the rest"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "node imports store, fsm, audit, seal and the peers' messages; server connects it to the rest"}
         raftfix:
           files: ["**/node/internal/raftfix/*.go"]
           list-mode: lax
