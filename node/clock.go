@@ -10,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/clockskew"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 // MaxClockOffset is how far a node's clock may be from the others'.
@@ -129,9 +130,9 @@ func (c *leaderClock) time(ctx context.Context, handedBack bool) (time.Time, err
 	if handedBack {
 		c.forgetFaster()
 	}
-	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
-		c.record(s.GetId(), status.Time)
-		return c.isConfirmed(others, majority)
-	})
+	asked := c.peers.newInquiry()
+	asked.OnReport = func(r *vitals.Report) { c.record(r.Id, r.NodeTime) }
+	asked.Ask(nil, others...)
+	asked.Await(ctx, func() bool { return c.isConfirmed(others, majority) || asked.Entries(others...).AllAsked() })
 	return c.check(others, majority)
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -30,17 +31,16 @@ type group struct {
 	keys   *seal.Keyring
 	dir    string
 	limit  Limits
-	refuse func(*fsmpb.Access) fsmpb.Outcome
 	late   time.Duration // Timers.LateAnswer
 	timers Timers        // zero fields: raft's as in production, since shorter ones make a busy machine lose its leaders
 	log    *record
 
 	joinedAfter uint64
 	auditKey    []byte
-	opened      func(*Node)            // is called between Open and Start; nil: nothing is
-	receives    func()                 // is called while a node receives a snapshot; nil: nothing is
-	spare       func() int64           // Config.SpareBytes
-	free        atomic.Pointer[uint64] // PeerStatus.FreeBytes
+	opened      func(*Node)                 // is called between Open and Start; nil: nothing is
+	receives    func()                      // is called while a node receives a snapshot; nil: nothing is
+	space       func() (free, total uint64) // of every node's disk; nil: there is plenty
+	free        atomic.Pointer[uint64]      // what every node reports as its free space
 
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
@@ -107,8 +107,11 @@ func (g *group) config(id string, joining bool) Config {
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
 		Stream: w, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
-		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse, SpareBytes: g.spare,
+		Now:    func() time.Time { return time.Now().Add(g.offset(id)) },
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
+	}
+	if g.space != nil {
+		c.Vitals = vitals.NewOwn(g.space, c.Logger)
 	}
 	c.Timers.LateAnswer = g.late
 	if g.receives != nil {
@@ -161,7 +164,7 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 	if bootstrap {
 		// Raft would wait for its timer.
 		g.must(n.raft.Load().StartElection(id, c.Address))
-		g.until("the cluster to begin", func() bool { return n.Leads() && n.CaughtUp() }) // which appends an entry
+		g.until("the cluster to begin", func() bool { return n.Leads() && !n.Report().CatchingUp }) // which appends an entry
 	}
 	return n
 }
@@ -201,8 +204,8 @@ func (g *group) steady() *group {
 	g.timers.Heartbeat, g.timers.Election, g.timers.Lease = 2*patience, 2*patience, 2*patience
 	g.voters()
 	g.until("all nodes to have the whole log", func() bool {
-		last := g.node("n1").Status().LastIndex
-		return g.node("n2").Status().LastIndex >= last && g.node("n3").Status().LastIndex >= last
+		last := g.node("n1").Report().LastIndex
+		return g.node("n2").Report().LastIndex >= last && g.node("n3").Report().LastIndex >= last
 	})
 	return g
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 const (
@@ -124,11 +125,11 @@ func (c *rollbackCheck) askMembers(ctx context.Context) error {
 }
 
 // askOnce asks everyone once, and reports whether enough have answered by now. It waits for all of them
-// until askTimeout: more answers than needed show more. It returns ErrRemoved where nobody knows this node
+// until vitals.AskTimeout: more answers than needed show more. It returns ErrRemoved where nobody knows this node
 // any more, ErrForeign where they are another cluster, and ErrLeftBehind where one of them was recovered
 // without this node and the others are no majority.
 func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, vitals.AskTimeout)
 	defer cancel()
 	c.mu.Lock()
 	peers := maps.Clone(c.peers)
@@ -169,7 +170,7 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 }
 
 // record keeps an answer.
-func (c *rollbackCheck) record(s PeerStatus, err error) {
+func (c *rollbackCheck) record(s *vitals.Report, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -185,12 +186,12 @@ func (c *rollbackCheck) record(s PeerStatus, err error) {
 	case errors.Is(err, refusal.NewerEpoch):
 		c.leftBehind++
 		return
-	case err != nil || s.ID == c.cfg.ID:
+	case err != nil || s.Id == c.cfg.ID:
 		return
 	}
-	c.answered[s.ID] = true
-	if s.MarkIndex > c.cfg.JoinedAfter {
-		c.index, c.term = max(c.index, s.MarkIndex), max(c.term, s.MarkTerm)
+	c.answered[s.Id] = true
+	if s.Mark > c.cfg.JoinedAfter {
+		c.index, c.term = max(c.index, s.Mark), max(c.term, s.MarkTerm)
 	}
 	for _, m := range s.Members {
 		if m.GetId() != c.cfg.ID {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/identity"
-	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/vitals"
 	"github.com/hexrdev/hexrd/node"
 )
 
@@ -22,13 +22,13 @@ func registerMetrics(r *prometheus.Registry, st *status, source identity.Source)
 	m.gauge("raft_leader", "1 if this node leads.", func() float64 { return bit(st.node.Leads()) })
 	m.addRaft(st.node)
 	m.addState(st.node.Store().State)
-	m.addDisk(st.disk)
-	m.addIntegrity(st.node.Integrity)
+	m.addDisk(st.disk, st.node.Vitals)
+	m.addIntegrity(st.node.Report)
 	m.gauge("store_bytes", "Size of this node's store, which is about that of a snapshot.", func() float64 {
 		return float64(st.node.Store().Size())
 	})
 	m.gauge("certificates_expiring", "Long-lived certificates of nodes, operators and services that are due for renewal.", func() float64 {
-		return float64(st.certs.alerting(st.node.Store().State()))
+		return float64(alerting(st.node.Store().State(), st.certificates()))
 	})
 	m.gauge("backups_short_of_space", "1 if the volume of a backup service holds fewer backups than its --keep.", func() float64 {
 		return bit(st.backups.shortOfSpace())
@@ -88,11 +88,11 @@ func (m metrics) addRaft(n *node.Node) {
 		leader, _ := n.Leader()
 		return bit(leader != "")
 	})
-	m.gauge("raft_term", "Term of raft.", func() float64 { return float64(n.Status().Term) })
+	m.gauge("raft_term", "Term of raft.", func() float64 { return float64(n.Report().Term) })
 	m.gauge("raft_first_index", "First index of the raft log. A follower that is further behind needs a snapshot.", func() float64 {
-		return float64(n.Status().FirstIndex)
+		return float64(n.FirstIndex())
 	})
-	m.gauge("raft_last_index", "Last index of the raft log.", func() float64 { return float64(n.Status().LastIndex) })
+	m.gauge("raft_last_index", "Last index of the raft log.", func() float64 { return float64(n.Report().LastIndex) })
 	m.counter("raft_log_syncs_total", "Syncs of the raft log's disk.", func() uint64 { return n.Counts().LogSyncs })
 	m.counter("snapshots_total", "Snapshots made or received.", func() uint64 { return n.Counts().Snapshots })
 	m.gauge("snapshot_seconds", "How long the last snapshot took.", func() float64 { return n.Counts().Snapshot.Seconds() })
@@ -138,31 +138,34 @@ func (m metrics) addState(state func() *fsm.State) {
 	})
 }
 
-func (m metrics) addDisk(disk *diskWatch) {
+func (m metrics) addDisk(disk *vitals.Disk, table func() vitals.Table) {
 	m.gauge("disk_free_ratio", "Share of the data directory's file system that is free.", func() float64 {
-		free, total := durable.Space(disk.dir)
+		free, total := disk.Measure()
 		if total == 0 {
 			return 0
 		}
 		return float64(free) / float64(total)
 	})
 	m.gauge("disk_free_bytes", "Free space in the data directory's file system.", func() float64 {
-		free, _ := durable.Space(disk.dir)
+		free, _ := disk.Measure()
 		return float64(free)
 	})
 	m.gauge("disk_state", "0 ok, 1 warning, 2 low (no puts), 3 very low, 4 critical (no reads).", func() float64 {
-		return float64(disk.own.Load())
+		return float64(disk.Space())
 	})
-	m.gauge("disk_verdict", "On the leader: the state that decides what is refused, of its own and a majority's disks.", func() float64 {
-		return float64(disk.verdict.Load())
+	m.gauge("disk_verdict", "On the leader: the state of a majority's disks, which decides what is refused. 0 on other nodes.", func() float64 {
+		if t := table(); t.Self.Leads() {
+			return float64(t.Space())
+		}
+		return 0
 	})
 }
 
-func (m metrics) addIntegrity(integrity func() node.Integrity) {
-	m.gauge("damaged", "1 if this node has found damage in its files.", func() float64 { return bit(len(integrity().Damaged) > 0) })
-	m.gauge("snapshots_failing", "1 if this node's last three snapshots failed.", func() float64 { return bit(integrity().SnapshotsFailing) })
+func (m metrics) addIntegrity(report func() *vitals.Report) {
+	m.gauge("damaged", "1 if this node has found damage in its files.", func() float64 { return bit(len(report().DamagedFiles) > 0) })
+	m.gauge("snapshots_failing", "1 if this node's last three snapshots failed.", func() float64 { return bit(report().SnapshotsFailing) })
 	m.gauge("last_scrub_seconds", "When the last complete scrub began, in Unix seconds; 0 if there was none since the start.", func() float64 {
-		return float64(max(0, integrity().Scrubbed.Unix()))
+		return float64(time.Unix(0, report().ScrubbedAt).Unix())
 	})
 }
 

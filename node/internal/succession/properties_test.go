@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/vitals"
 )
 
 const simulated = 2 * time.Hour
@@ -38,7 +40,7 @@ func sickness(chance *rand.Rand) (f faults, bound time.Duration) {
 		return faults{shortage: 1 + chance.IntN(3)}, asking
 	}
 	write := between(chance, 100*ms, 3*time.Second).Truncate(step)
-	return faults{nextWrite: always(write)}, 3*time.Second + write + surveyEvery + asking
+	return faults{nextWrite: always(write)}, 3*time.Second + write + pollEvery + asking
 }
 
 func TestLoneSickLeaderGoesWithinItsBound(t *testing.T) {
@@ -79,7 +81,7 @@ func TestLeadershipRestsOnAHealthyNode(t *testing.T) {
 			if c.run(90 * time.Second); slices.Contains(sick, c.leader) { // a disk counts as slow for a minute after the last round
 				t.Fatalf("at %s, %s leads with %+v", c.now, c.leader.id, c.leader.faults)
 			}
-			c.onHandOver = func(f Facts, d Decision) { t.Fatalf("at %s, %s still decided %+v", c.now, f.Self.ID, d) }
+			c.onHandOver = func(f Facts, d Decision) { t.Fatalf("at %s, %s still decided %+v", c.now, f.Self.Id, d) }
 			c.run(30 * time.Second)
 		}
 	})
@@ -95,10 +97,10 @@ func sicknessOrWrongClock(chance *rand.Rand) faults {
 }
 
 // isWorse does not use the ranking: it reports whether a is worse than b in some respect, and better in none.
-func isWorse(a, b Answer) bool {
-	isBehind := func(v Answer) bool { return v.LastIndex < v.Leader.LastIndex || v.Applied < v.Leader.Applied }
-	noBetter := a.Shortage >= b.Shortage && a.Disk.Slow >= b.Disk.Slow && a.Disk.Delay >= b.Disk.Delay && a.Disk.Latest >= b.Disk.Latest
-	differs := isBehind(a) || a.Shortage != b.Shortage || a.Disk != b.Disk
+func isWorse(a, b vitals.Entry) bool {
+	isBehind := func(v vitals.Entry) bool { return v.LastIndex < v.Asker.LastIndex || v.Applied < v.Asker.Applied }
+	noBetter := a.Shortage() >= b.Shortage() && a.Writes().Slow >= b.Writes().Slow && a.Writes().Delay >= b.Writes().Delay && a.Writes().Latest >= b.Writes().Latest
+	differs := isBehind(a) || a.Shortage() != b.Shortage() || a.Writes() != b.Writes()
 	return !isBehind(b) && noBetter && differs
 }
 
@@ -107,12 +109,12 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 		seen := map[Symptom]bool{}
 		c.onHandOver = func(f Facts, d Decision) {
 			seen[d.Why] = true
-			chosen := f.Answers[slices.IndexFunc(f.Answers, func(a Answer) bool { return a.ID == d.Successor })]
-			for _, other := range f.Answers {
+			chosen := f.answers()[slices.IndexFunc(f.answers(), func(a vitals.Entry) bool { return a.Id == d.Successor })]
+			for _, other := range f.answers() {
 				isStuck := d.Why == StuckEntry || d.Why == StuckWrite
-				mayHangToo := isStuck && other.Applied <= other.Leader.Applied && chosen.Applied > other.Applied
+				mayHangToo := isStuck && other.Applied <= other.Asker.Applied && chosen.Applied > other.Applied
 				if isWorse(chosen, other) && !mayHangToo {
-					t.Fatalf("at %s, the leader chose %+v over %+v", c.now, chosen.Voter, other.Voter)
+					t.Fatalf("at %s, the leader chose %+v over %+v", c.now, chosen.Report, other.Report)
 				}
 			}
 		}
@@ -133,25 +135,25 @@ func TestNoHandOverGoesToAWorseVoter(t *testing.T) {
 
 func TestLeaderStaysAmongSimilarDisks(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster, chance *rand.Rand) {
-		var similar bool          // the delays were within a factor of ten at the last survey
+		var similar bool          // the delays were within a factor of ten at the last poll
 		var tempted time.Duration // how long that was so while the leader had the longest delay, of over 3 s
 		c.onHandOver = func(_ Facts, d Decision) {
 			if similar {
 				t.Fatalf("at %s, the leader decided %+v", c.now, d)
 			}
 		}
-		for ; c.now < simulated; c.run(surveyEvery) {
+		for ; c.now < simulated; c.run(pollEvery) {
 			var delays []time.Duration
 			for _, n := range c.nodes {
 				if c.now%(2*time.Minute) == 0 {
 					n.nextWrite = stalls(chance, between(chance, 60*ms, time.Second), 1+chance.IntN(200))
 				}
-				delays = append(delays, c.status(n).Disk.Delay)
+				delays = append(delays, c.status(n).Writes().Delay)
 			}
 			longest := slices.Max(delays)
 			similar = longest <= 10*slices.Min(delays)
-			if similar && longest > 3*time.Second && longest == c.status(c.leader).Disk.Delay {
-				tempted += surveyEvery
+			if similar && longest > 3*time.Second && longest == c.status(c.leader).Writes().Delay {
+				tempted += pollEvery
 			}
 		}
 		if tempted < 10*time.Minute {
