@@ -58,9 +58,9 @@ func (t Table) IsAlone() bool {
 }
 
 // IsLeftOut reports whether this node has no leader, and no election will give it one. That is so if it reaches no majority, or if
-// the others have a leader. A report from before this node lost its leader does not show that they still have one.
+// the others have a leader. A report from an earlier term, or from before this node lost its leader, does not show that they have one.
 func (t Table) IsLeftOut() bool {
-	leadsWithoutUs := func(e Entry) bool { return e.Leads() && e.Asker.Leader == "" }
+	leadsWithoutUs := func(e Entry) bool { return e.Leads() && e.Term >= t.Self.Term && e.Asker.Leader == "" }
 	return t.Self.Leader == "" && (!t.reachesMajority() || slices.ContainsFunc(t.Others.Running(), leadsWithoutUs))
 }
 

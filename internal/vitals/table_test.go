@@ -55,6 +55,7 @@ func TestContact(t *testing.T) {
 
 		{"an election", "leaderless; leads silent; well", ""},
 		{"an election that began after the last poll", "leaderless; led; well", ""},
+		{"a second election soon after the first", "leaderless; deposed; well", ""},
 		{"a partition", "leaderless; leads silent; silent", "left out"},
 		{"the others have not started", "leaderless; starting; unknown", "left out"},
 		{"no incoming connections", "leaderless; leads; well", "left out"},
