@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -34,6 +35,19 @@ func classesOf(id string, st *fsm.State) []string {
 		return st.ClassesOf(p.ID(""))
 	}
 	return nil
+}
+
+// errOldRemoval stops `hexrd user remove` of 0.10.0. It does not see a person's roles, so it would leave them and report success.
+var errOldRemoval = refusal.UpgradeNeeded.With("this person can also run agents, which your hexrd is too old to see: upgrade it, and repeat the command")
+
+// wouldKeepRoles reports whether id is one of a person's other classes, and that person also has an agent's role.
+func wouldKeepRoles(id string, st *fsm.State) bool {
+	isRole := func(class string) bool {
+		_, ok := oidcid.RoleOf(class)
+		return ok
+	}
+	_, class, _ := oidcid.ParsePerson(id)
+	return !isRole(class) && slices.ContainsFunc(classesOf(id, st), isRole)
 }
 
 func howToAdmitPerson(id string, st *fsm.State) string {

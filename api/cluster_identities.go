@@ -86,6 +86,9 @@ func identityRule(r *fsmpb.IdentityRule) *hexrv1.IdentityRule {
 
 // RemoveIdentity shuts out callers that the rule admitted, within seconds.
 func (c *clusterService) RemoveIdentity(ctx context.Context, req *hexrv1.RemoveIdentityRequest) (*hexrv1.RemoveIdentityResponse, error) {
+	if callOf(ctx).peer.isUpTo010() && wouldKeepRoles(req.GetId(), c.replica.state()) {
+		return nil, errOldRemoval
+	}
 	_, _, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_IdentityRemove{IdentityRemove: &fsmpb.IdentityRemove{Id: req.GetId()}},
 	})

@@ -43,8 +43,13 @@ var errShedUpTo010 = errors.Join(refusal.New(overload.ErrShed.Code, "TOO_MANY_IN
 
 // shedError returns the refusal that the peer's client understands.
 func shedError(peer Peer) error {
-	if ua := peer.UserAgent; ua == unnamedSession || strings.HasPrefix(ua, "grpc-go/") || strings.HasPrefix(ua, "hexrd-python/") {
+	if peer.isUpTo010() {
 		return errShedUpTo010
 	}
 	return overload.ErrShed
+}
+
+// isUpTo010 reports whether the peer has the user agent of an SDK, a command or a broker up to 0.10.0.
+func (p Peer) isUpTo010() bool {
+	return p.UserAgent == unnamedSession || strings.HasPrefix(p.UserAgent, "grpc-go/") || strings.HasPrefix(p.UserAgent, "hexrd-python/")
 }

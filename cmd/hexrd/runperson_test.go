@@ -176,10 +176,14 @@ func TestRepositoryChoosesNoRole(t *testing.T) {
 	bob.want("cd shop; hexrd project link --context prod team/shop; "+run, 0, "acme.com/agent/team/shop/main")
 
 	bob.want("cd shop; hexrd run --as dev/mcp -- hexrd whoami", 0, "\nspiffe://[^/]+/agent/dev/mcp/main")
+	operator.want("hexrd user add bob@acme.com --agent pay/billing", 0, "")
+	bob.want("cd shop; hexrd run --as team/shop,pay/billing -- hexrd whoami", 0, "\nspiffe://[^/]+/agent/team/shop/main")
 	bob.want("cd shop; hexrd run --as dev/mcp --import /dev/null -- true", exit.Usage, "linked to the context prod")
 
 	// Without the link, the source names an agent of the dev cluster, whose project then rules out a link.
 	bob.want("cd shop; hexrd project forget; "+run, 0, "spiffe://[^/]+/agent/team/shop/writer")
 	advice := bob.want("cd shop; hexrd project link --context prod team/shop", exit.Usage, "hexrd project forget [^`]+")
+	bob.want("echo pw | hexrd dev backup file", 0, "")
 	bob.want("cd shop; "+advice+"; hexrd project link --context prod team/shop", 0, "now uses team/shop")
+	bob.want("hexrd dev stop; echo pw | hexrd dev restore file --replace; cd shop; hexrd run -- hexrd whoami", 0, "acme.com/agent/team/shop/main")
 }

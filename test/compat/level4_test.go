@@ -62,6 +62,13 @@ func TestLevel4WaitsForTheOperator(t *testing.T) {
 	}
 	c.deleteOneVersion(agent("acme", "bot/main"), "many/versions", original.Version)
 
+	t.Log("the release's command line sees no roles, so it may not claim to have removed Bob")
+	c.run(current(t), operator, "user", "add", "bob@acme.example", "--provisioner", "acme")
+	if _, err := c.try(released(t), operator, "user", "remove", "bob@acme.example"); err == nil || !strings.Contains(err.Error(), "too old") {
+		t.Errorf("the removal: %v", err)
+	}
+	c.run(current(t), operator, "user", "remove", "bob@acme.example")
+
 	t.Log("the release still verifies the audit log, but refuses the directory and leaves it usable")
 	c.useCommands(released(t), "at-level-4")
 	old.Stop()

@@ -33,12 +33,14 @@ func updateLinks(ctx context.Context, change func(devproject.Projects) devprojec
 }
 
 // Link returns the link that applies in the working directory. Subdirectories inherit it as they do a project, and the nearer wins.
+// If `hexrd dev restore` has brought back a project of the same directory, the link still applies.
 func (w Workplace) Link() (_ devproject.Project, linked bool) {
-	nearest := slices.Concat(w.Projects, w.Links).Nearest(w.Dir)
-	if len(nearest) == 0 || len(w.Projects.At(nearest[0].Path())) > 0 {
-		return devproject.Project{}, false
+	if nearest := slices.Concat(w.Projects, w.Links).Nearest(w.Dir); len(nearest) > 0 {
+		if links := w.Links.At(nearest[0].Path()); len(links) > 0 {
+			return links[0], true
+		}
 	}
-	return nearest[0], true
+	return devproject.Project{}, false
 }
 
 // checkUnlinked refuses a command that would give a linked directory a project of the dev cluster.

@@ -3,6 +3,7 @@ package caller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"path"
 	"slices"
@@ -39,9 +40,12 @@ func (cfg Config) ForProgram(ctx context.Context, identities []string, as string
 		return p, err
 	}
 	p.Link = cfg.linkFor(in)
-	if p.Link.Context != "" && (as == "" || AgentOf(as) == AgentOf(p.Link.Agent)) { // an MCP server's --as dev/mcp keeps its meaning
-		if in, err = contexts.Load(p.Link.Context); err != nil {
-			return p, ErrLinked(p.Link, err.Error())
+	if p.Link.Context != "" && (as == "" || namesOnlyAgentsOf(as, p.Link)) { // an MCP server's --as dev/mcp keeps its meaning
+		switch in, err = contexts.Load(p.Link.Context); {
+		case errors.Is(err, contexts.ErrUnknown):
+			return p, ErrLinked(p.Link, "you no longer have that context")
+		case err != nil:
+			return p, err
 		}
 		as = cmp.Or(as, p.Link.Agent)
 	}
@@ -74,6 +78,14 @@ func (cfg Config) linkFor(chosen contexts.Context) devproject.Project {
 		return link
 	}
 	return devproject.Project{}
+}
+
+// namesOnlyAgentsOf reports whether each role in as belongs to an agent that the person has linked.
+func namesOnlyAgentsOf(as string, link devproject.Project) bool {
+	isUnlinked := func(role string) bool {
+		return !slices.ContainsFunc(strings.Split(link.Agent, ","), func(linked string) bool { return AgentOf(linked) == AgentOf(role) })
+	}
+	return !slices.ContainsFunc(strings.Split(as, ","), isUnlinked)
 }
 
 // signedInRoles reads --as for a context. Only the cluster knows whether the person has those roles.
