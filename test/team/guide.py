@@ -129,7 +129,8 @@ def test_removal_ends_a_websocket_and_a_database_session(team: Shell) -> None:
         ("LIVE_KEY", "OPENAI_API_KEY", "custom --to https://live.acme.test --header 'Authorization: Bearer {}'"),
         ("DATABASE_URL", "DATABASE_URL", "postgres --to postgresql://shop@db.acme.test/postgres"),
     ):
-        team(on_laptop("ann", f"printf %s {KEYS[key]} | hexrd --context prod put {name} --agent team/shop --broker {binding}"))
+        put = f"hexrd --context prod put {name} --agent team/shop --broker {binding}"
+        team(on_laptop("ann", f"printf %s {KEYS[key]} | {put}"))
     team.start("live", '"$PYTHON" "$HERE/live.py" ${LIVE#*:}')
     team.expect("live", "listening")
     run = "exec hexrd --context prod run --as team/shop --env URL=DATABASE_URL --env LIVE_KEY=LIVE_KEY --"

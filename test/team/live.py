@@ -22,7 +22,8 @@ def greet(socket: ServerConnection) -> None:
 
 
 def client() -> None:
-    with connect("wss://live.acme.test/", additional_headers={"Authorization": f"Bearer {os.environ['LIVE_KEY']}"}) as socket:
+    headers = {"Authorization": f"Bearer {os.environ['LIVE_KEY']}"}
+    with connect("wss://live.acme.test/", additional_headers=headers) as socket:
         print(socket.recv(), flush=True)
         try:
             socket.recv()
