@@ -1,6 +1,11 @@
 package arena
 
-import "context"
+import (
+	"context"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
 
 // Outdated reports whether the node still uses the earlier binary.
 func (n *Node) Outdated() bool {
@@ -34,6 +39,17 @@ func (c *Cluster) FinishUpgrade(ctx context.Context) error {
 	c.mayBeRaised.Store(true)
 	_, err := c.run(ctx, "/hexr/operator/jepsen", "upgrade", "finish")
 	return err
+}
+
+// AwaitFinishedUpgrade repeats FinishUpgrade until it succeeds. Even after Recover, a node may still die at a crash point and restart.
+func (c *Cluster) AwaitFinishedUpgrade(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, recoverLimit)
+	defer cancel()
+	for {
+		if err := c.FinishUpgrade(ctx); err == nil || !sleep.For(ctx, time.Second) {
+			return err
+		}
+	}
 }
 
 // UpgradeAll kills and upgrades the outdated members; Recover starts them again. An outdated node that needs a snapshot

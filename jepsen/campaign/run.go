@@ -218,7 +218,7 @@ func (r *run) heal(ctx context.Context) error {
 	r.cluster.UpgradeAll()
 	err := errors.Join(append(errs, r.cluster.Recover(ctx))...)
 	if err == nil && r.c.Old != "" {
-		err = r.cluster.FinishUpgrade(ctx)
+		err = r.cluster.AwaitFinishedUpgrade(ctx)
 	}
 	r.timeline.Add(nemesis.Event{Class: "heal", Name: "heal", Start: begun, End: r.timeline.Now()})
 	return err
