@@ -19,7 +19,6 @@ const asShop = "hexrd run --context prod --as team/shop "
 // startTeam returns the laptops of an operator who is also a provisioner, and of Bob and Eve, who have only the role team/shop/main.
 // The agent has the readable secret SETTING.
 func startTeam(t *testing.T) (operator, bob, eve laptop) {
-	testpace.Costly(t)
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	p, operator, _ := companyOf(t, c)
@@ -37,6 +36,7 @@ func startTeam(t *testing.T) (operator, bob, eve laptop) {
 }
 
 func TestPersonRunsOnlyInNamedRoles(t *testing.T) {
+	testpace.Costly(t)
 	operator, bob, _ := startTeam(t)
 	const show = `--env S=SETTING -- sh -c 'echo "$S [$HEXR_CONTEXT$HEXR_CERT_FILE$HEXR_OIDC_TOKEN_FILE]"; hexrd whoami'`
 	const shown = `^provided \[\]\n.*bob_40acme.com/agent/team/shop/main`
@@ -67,6 +67,7 @@ func TestPersonRunsOnlyInNamedRoles(t *testing.T) {
 }
 
 func TestProgramLacksThePersonsOtherClasses(t *testing.T) {
+	testpace.Costly(t)
 	operator, bob, _ := startTeam(t)
 	operator.want("hexrd user add bob@acme.com --auditor team --agent team/other", 0, "")
 	bob.want(asShop+"-- true", 0, "^$")
@@ -92,6 +93,7 @@ func TestProgramLacksThePersonsOtherClasses(t *testing.T) {
 }
 
 func TestPersonsRunIgnoresAColleaguesSecrets(t *testing.T) {
+	testpace.Costly(t)
 	operator, bob, eve := startTeam(t)
 	const put = "echo https://eu.api.openai.com/v1 | hexrd put --context prod "
 	for _, name := range []string{"API_URL", "OPENAI_BASE_URL", "LATER"} {
@@ -115,6 +117,7 @@ func TestPersonsRunIgnoresAColleaguesSecrets(t *testing.T) {
 }
 
 func TestPersonsFileIsNotRefreshedFromAColleaguesSecret(t *testing.T) {
+	testpace.Costly(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("it needs /dev/shm")
 	}
@@ -135,6 +138,7 @@ func TestPersonsFileIsNotRefreshedFromAColleaguesSecret(t *testing.T) {
 }
 
 func TestLinkAppliesOnlyToRun(t *testing.T) {
+	testpace.Costly(t)
 	operator, bob, _ := startTeam(t)
 	const link = "cd shop; hexrd project link --context prod "
 	advice := bob.want(link+"team/shop/writer", exit.Denied, "hexrd user add [^`]+")
@@ -161,6 +165,7 @@ func TestLinkAppliesOnlyToRun(t *testing.T) {
 }
 
 func TestRepositoryChoosesNoRole(t *testing.T) {
+	testpace.Costly(t)
 	operator, bob, _ := startTeam(t)
 	operator.want("hexrd user add bob@acme.com --agent team/shop/writer", 0, "")
 	defer bob.want("hexrd dev stop", 0, "")
