@@ -60,7 +60,7 @@ func TestPersonRunsOnlyInNamedRoles(t *testing.T) {
 	const crew = "hexrd run --context prod --as team/shop/reader,team/shop/writer -- sh -c 'echo [$HEXR_AGENT_NAME]'"
 	operator.want("hexrd user add bob@acme.com --agent team/shop/reader", 0, "")
 	bob.want(crew, 0, `^\[shop\]`)
-	operator.want("hexrd user remove bob@acme.com --agent team/shop", 0, "")
+	operator.want("hexrd user remove bob@acme.com --agent team/shop/main", 0, "")
 	bob.want(crew, 0, `^\[\]`)
 
 	bob.want("hexrd logout; "+crew, exit.Unauthenticated, "hexrd login prod")
