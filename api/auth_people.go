@@ -42,12 +42,8 @@ var errOldRemoval = refusal.UpgradeNeeded.With("this person can also run agents,
 
 // wouldKeepRoles reports whether id is one of a person's other classes, and that person also has an agent's role.
 func wouldKeepRoles(id string, st *fsm.State) bool {
-	isRole := func(class string) bool {
-		_, ok := oidcid.RoleOf(class)
-		return ok
-	}
 	_, class, _ := oidcid.ParsePerson(id)
-	return !isRole(class) && slices.ContainsFunc(classesOf(id, st), isRole)
+	return !oidcid.IsRole(class) && slices.ContainsFunc(classesOf(id, st), oidcid.IsRole)
 }
 
 func howToAdmitPerson(id string, st *fsm.State) string {

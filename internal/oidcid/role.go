@@ -30,6 +30,12 @@ func RoleOf(class string) (r Role, ok bool) {
 	return ParseRole(text)
 }
 
+// IsRole reports whether a person's class is a role of an agent.
+func IsRole(class string) bool {
+	_, ok := RoleOf(class)
+	return ok
+}
+
 // Class returns the class of a person who has this role.
 func (r Role) Class() string { return "agent/" + r.String() }
 

@@ -14,8 +14,8 @@ type Report = clusterpb.StatusResponse
 // Own has the parts of a node's report that are measured outside its replica. All of them are safe for concurrent use.
 type Own struct {
 	Disk    *Disk    // watches the free space
-	Backlog *Backlog // hears from the overload gate and from the replica's queues
-	CPU     *CPU     // hears from the overload probe
+	Backlog *Backlog // is fed by the overload gate and the replica's queues
+	CPU     *CPU     // is fed by the overload probe
 }
 
 // NewOwn returns the parts of a node that has just started. measure is as in Disk.

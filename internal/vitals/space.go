@@ -31,7 +31,7 @@ func (s Space) String() string {
 // shortage is 0 while a disk has room for puts, and higher the fuller it is. A disk that only has a warning still has room.
 func (s Space) shortage() int { return int(max(s, spaceWarning) - spaceWarning) }
 
-// After is the state that follows this one, now that so many bytes are free.
+// After returns the state that follows this one, given the disk's free and total bytes.
 func (s Space) After(free, total uint64) Space {
 	if total == 0 {
 		return s

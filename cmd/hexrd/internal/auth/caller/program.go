@@ -122,8 +122,7 @@ func IsPersonAsAgent(c *client.Client) bool {
 		return false
 	}
 	_, class, _ := oidcid.ParsePerson(svid.ID.String())
-	_, isRole := oidcid.RoleOf(class)
-	return isRole
+	return oidcid.IsRole(class)
 }
 
 // withReachableAddrs adds the members to the addresses if none of those accepts a connection, since a program gets only HEXR_ADDR.

@@ -53,7 +53,7 @@ func (c Context) Identities() (all []Identity) {
 	var roles []Identity
 	if c.SignIn != nil {
 		for _, class := range c.SignIn.Classes {
-			if _, isRole := oidcid.RoleOf(class); isRole {
+			if oidcid.IsRole(class) {
 				roles = append(roles, Identity{Class: class})
 			} else {
 				all = append(all, Identity{Class: class})

@@ -115,8 +115,7 @@ func ruleName(p oidcid.Person) string {
 // The class agent/TENANT/AGENT stands for all roles of that agent.
 func (d *Directory) Remove(ctx context.Context, p oidcid.Person, classes []string) (removed []string, _ error) {
 	named := func(class string) bool {
-		_, isRole := oidcid.RoleOf(class)
-		return len(classes) == 0 || slices.Contains(classes, class) || isRole && slices.Contains(classes, path.Dir(class))
+		return len(classes) == 0 || slices.Contains(classes, class) || oidcid.IsRole(class) && slices.Contains(classes, path.Dir(class))
 	}
 	var ids []string
 	for _, u := range d.Users {
