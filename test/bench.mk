@@ -14,14 +14,14 @@ bench: bench-tables ## Measure the standard table into test/bench/RESULTS.md and
 	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page test/bench/RESULTS.md --out $(OUT)
 
 .PHONY: bench-release
-bench-release: $(TOOLS)/releases/bf1200a6/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.9.0's; a release needs ratios of at least 0.95 (needs strace)
+bench-release: $(TOOLS)/releases/0b1d5b29/hexrd bench-tables ## Print the rates of gets, puts and brokered requests beside 0.10.0's; a release needs ratios of at least 0.95 (needs strace)
 	$(TOOLS)/bench-tables release --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release.json $(FLAGS)
 	$(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-kv.json $(FLAGS)
 	@echo "With 2 ms added to every sync:"
 	$(SLOW_SYNCS) $(TOOLS)/bench-tables release-kv --released $< --commit $(COMMIT) --out $(TOOLS)/bench-release-2ms.json $(FLAGS)
 
 .PHONY: bench-overload
-bench-overload: $(TOOLS)/releases/bf1200a6/hexrd bench-tables $(VENV)/sdk ## Overload nodes that have little CPU, beside 0.9.0's, in about 30 minutes (needs root and cgroup v1)
+bench-overload: $(TOOLS)/releases/0b1d5b29/hexrd bench-tables $(VENV)/sdk ## Overload nodes that have little CPU, beside 0.10.0's, in about 30 minutes (needs root and cgroup v1)
 	$(TOOLS)/bench-tables overload --python $(VENV)/bin/python $(FLAGS) $(TOOLS)/hexrd $<
 
 .PHONY: bench-vault
@@ -62,7 +62,7 @@ FLEET_REPORT = --commit $(COMMIT) --page test/bench/RESULTS.md --out $(TOOLS)/$@
 bench-replicas: bench-tables
 	$(GO) build -o $(TOOLS)/bench-replicas ./test/bench/replicas
 
-$(TOOLS)/bench-replicas-released: $(TOOLS)/releases/bf1200a6/hexrd test/bench/replicas/main.go
+$(TOOLS)/bench-replicas-released: $(TOOLS)/releases/0b1d5b29/hexrd test/bench/replicas/main.go
 	cp -R test/bench/replicas $(<D)/tree/test/bench
 	cd $(<D)/tree && $(GO) build -buildvcs=false -o $@ ./test/bench/replicas
 
@@ -72,10 +72,10 @@ bench-fleet: bench-replicas ## Restart, pause and kill nodes under 2,800 watchin
 bench-fleet-python: bench-tables $(VENV)/sdk ## Measure bench-fleet with 800 Python workers
 	$(FLEET) fleet --section fleet-python --replicas '$(VENV)/bin/python test/bench/replicas/replicas.py' --agents 0 --every 2s $(FLEET_REPORT)
 
-bench-fleet-released: bench-tables $(TOOLS)/bench-replicas-released ## Measure bench-fleet with 0.9.0's Go clients
+bench-fleet-released: bench-tables $(TOOLS)/bench-replicas-released ## Measure bench-fleet with 0.10.0's Go clients
 	$(FLEET) fleet --replicas $(TOOLS)/bench-replicas-released --commit $(COMMIT) $(FLAGS)
 
-bench-fleet-lone: bench-replicas $(TOOLS)/bench-replicas-released ## Measure a Go client's failover on an idle cluster, beside 0.9.0's
+bench-fleet-lone: bench-replicas $(TOOLS)/bench-replicas-released ## Measure a Go client's failover on an idle cluster, beside 0.10.0's
 	$(FLEET) lone --commit $(COMMIT) --out $(TOOLS)/$@.json $(FLAGS)
 
 .PHONY: bench-streams
