@@ -1101,6 +1101,16 @@ components:
         answer: {type: string, description: Why it was denied.}
         created_at: {type: string, format: date-time}
         ends_at: {type: string, format: date-time, description: "When the request is deleted, whether or not it was answered."}
+        askers:
+          type: array
+          description: The first eight roles that asked for the path while the request was open. The first gave the reason. Empty below feature level 4.
+          items:
+            type: object
+            additionalProperties: false
+            required: [role, person]
+            properties:
+              role: {type: string}
+              person: {type: string, description: "The person who ran the role, if one did."}
     CloudRole:
       type: object
       additionalProperties: false

@@ -61,8 +61,12 @@ func (v *vaultService) DenyRequest(ctx context.Context, req *hexrv1.DenyRequestR
 }
 
 func requestInfo(q *fsmpb.SecretRequest) *hexrv1.SecretRequest {
-	return &hexrv1.SecretRequest{
+	info := &hexrv1.SecretRequest{
 		Id: q.GetId(), Path: q.GetPath(), Scope: q.GetScope(), Reason: q.GetReason(), State: hexrv1.SecretRequest_State(q.GetState()),
 		Answer: q.GetAnswer(), CreatedAt: timestamp(q.GetCreatedAt()), EndsAt: timestamp(q.GetEndsAt()),
 	}
+	for _, a := range q.GetAskers() {
+		info.Askers = append(info.Askers, &hexrv1.Asker{Role: a.GetRole(), Person: a.GetPerson()})
+	}
+	return info
 }

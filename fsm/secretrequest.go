@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 // An agent asks for a secret that it lacks, and a provisioner of its tenant answers. A put that names the request
@@ -14,6 +18,7 @@ import (
 const (
 	maxReason       = 400           // bytes of text about a request
 	maxOpenRequests = 20            // of an agent
+	maxAskers       = 8             // that a request names
 	maxRequests     = 500           // of a tenant, with the answered ones
 	requestLifetime = 7 * 24 * hour // until a request ends, and until its answer is forgotten
 )
@@ -41,6 +46,9 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	all, open := secretRequests(x.t, x.caller.Tenant, x.st.Time), 0
 	for _, q := range slices.Backward(all) { // an open request comes before earlier answers
 		if q.GetScope() == x.scope && repeats(op, q, hasSecret) {
+			if x.addAsker(q) {
+				x.saveRequests(x.caller.Tenant, all)
+			}
 			return requestResult(q)
 		}
 		if q.GetScope() == x.scope && isOpen(q) {
@@ -60,8 +68,23 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 		Id: x.st.Size, Scope: x.scope, Path: op.GetPath(), Reason: op.GetReason(), State: fsmpb.SecretRequest_STATE_OPEN,
 		CreatedAt: x.st.Time, EndsAt: x.st.Time + requestLifetime,
 	}
+	x.addAsker(q)
 	x.saveRequests(x.caller.Tenant, append(all, q))
 	return requestResult(q)
+}
+
+// addAsker names the caller in an open request, and reports whether that changed it. A request from below level 4 stays without
+// askers, because the first one must be who gave the reason.
+func (x *access) addAsker(q *fsmpb.SecretRequest) bool {
+	person, _, _ := oidcid.ParsePerson(x.caller.ID)
+	asker := &fsmpb.Asker{Role: x.caller.Process, Person: strings.ToValidUTF8(person.String(), "?")}
+	isKnown := slices.ContainsFunc(q.GetAskers(), func(a *fsmpb.Asker) bool { return proto.Equal(a, asker) })
+	predatesAskers := len(q.GetAskers()) == 0 && q.GetId() != x.st.Size
+	if x.st.Level < 4 || !isOpen(q) || isKnown || predatesAskers || len(q.GetAskers()) == maxAskers {
+		return false
+	}
+	q.Askers = append(q.Askers, asker)
+	return true
 }
 
 // repeats reports whether op is the agent's request q again. Once q is answered, that takes the same reason: an agent that polls

@@ -1,6 +1,8 @@
 package fsm_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +59,22 @@ func TestRequestIsAnsweredOnce(t *testing.T) {
 }
 
 // TestDeniedRequest: the agent reads why, and may ask again with another reason.
+func TestRequestNamesItsAskers(t *testing.T) {
+	b := newCluster(t)
+	want := []string{"main", "r0", "r1", "r2", "r3", "r4", "r5", "r6"}
+	for _, role := range append(want, "r0", "ninth") {
+		b.One(strings.TrimSuffix(mainID, "main")+role, ask("crm", "for "+role), ok)
+		b.One(mainID, ask("crm", "again"), ok)
+	}
+	var got []string
+	for _, a := range b.asked(provID)[0].GetAskers() {
+		got = append(got, a.GetRole())
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the askers are %q, want %q", got, want)
+	}
+}
+
 func TestDeniedRequest(t *testing.T) {
 	b := newCluster(t)
 	first := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest()

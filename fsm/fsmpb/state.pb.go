@@ -292,7 +292,7 @@ func (x Expiry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Expiry_Kind.Descriptor instead.
 func (Expiry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30, 0}
 }
 
 type Key_Kind int32
@@ -344,7 +344,7 @@ func (x Key_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_Kind.Descriptor instead.
 func (Key_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type Key_State int32
@@ -402,7 +402,7 @@ func (x Key_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_State.Descriptor instead.
 func (Key_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30, 1}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31, 1}
 }
 
 type Change_Kind int32
@@ -463,7 +463,7 @@ func (x Change_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Change_Kind.Descriptor instead.
 func (Change_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36, 0}
 }
 
 // Meta is the one row that says where the state stands. It is written with
@@ -2868,6 +2868,7 @@ type SecretRequest struct {
 	Answer        string                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // why it was denied
 	CreatedAt     int64                  `protobuf:"varint,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	EndsAt        int64                  `protobuf:"varint,8,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"` // it is forgotten then
+	Askers        []*Asker               `protobuf:"bytes,9,rep,name=askers,proto3" json:"askers,omitempty"`                // the first gave the reason
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2958,6 +2959,66 @@ func (x *SecretRequest) GetEndsAt() int64 {
 	return 0
 }
 
+func (x *SecretRequest) GetAskers() []*Asker {
+	if x != nil {
+		return x.Askers
+	}
+	return nil
+}
+
+// Asker is a role that asked for a secret.
+type Asker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Role          string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	Person        string                 `protobuf:"bytes,2,opt,name=person,proto3" json:"person,omitempty"` // who ran it, as `hexrd user` names them; empty: no person
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Asker) Reset() {
+	*x = Asker{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Asker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Asker) ProtoMessage() {}
+
+func (x *Asker) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Asker.ProtoReflect.Descriptor instead.
+func (*Asker) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Asker) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *Asker) GetPerson() string {
+	if x != nil {
+		return x.Person
+	}
+	return ""
+}
+
 // Expiry is something that a sweep ends.
 type Expiry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2970,7 +3031,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3043,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3056,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Expiry) GetKind() Expiry_Kind {
@@ -3037,7 +3098,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3110,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3123,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Key) GetKind() Key_Kind {
@@ -3138,7 +3199,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3150,7 +3211,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3163,7 +3224,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -3191,7 +3252,7 @@ type KeyUses struct {
 
 func (x *KeyUses) Reset() {
 	*x = KeyUses{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3264,7 @@ func (x *KeyUses) String() string {
 func (*KeyUses) ProtoMessage() {}
 
 func (x *KeyUses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3277,7 @@ func (x *KeyUses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUses.ProtoReflect.Descriptor instead.
 func (*KeyUses) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeyUses) GetKeyId() uint32 {
@@ -3246,7 +3307,7 @@ type ChangeLog struct {
 
 func (x *ChangeLog) Reset() {
 	*x = ChangeLog{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3319,7 @@ func (x *ChangeLog) String() string {
 func (*ChangeLog) ProtoMessage() {}
 
 func (x *ChangeLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3332,7 @@ func (x *ChangeLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeLog.ProtoReflect.Descriptor instead.
 func (*ChangeLog) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ChangeLog) GetFirst() uint64 {
@@ -3313,7 +3374,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3386,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3399,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Position) GetIndex() uint64 {
@@ -3370,7 +3431,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3443,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3456,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Change) GetPosition() *Position {
@@ -3450,7 +3511,7 @@ type Blocked struct {
 
 func (x *Blocked) Reset() {
 	*x = Blocked{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3523,7 @@ func (x *Blocked) String() string {
 func (*Blocked) ProtoMessage() {}
 
 func (x *Blocked) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3536,7 @@ func (x *Blocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocked.ProtoReflect.Descriptor instead.
 func (*Blocked) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Blocked) GetSubjects() []string {
@@ -3503,7 +3564,7 @@ type Revocation struct {
 
 func (x *Revocation) Reset() {
 	*x = Revocation{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3576,7 @@ func (x *Revocation) String() string {
 func (*Revocation) ProtoMessage() {}
 
 func (x *Revocation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3589,7 @@ func (x *Revocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
 func (*Revocation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Revocation) GetSubject() string {
@@ -3555,7 +3616,7 @@ type Members struct {
 
 func (x *Members) Reset() {
 	*x = Members{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3628,7 @@ func (x *Members) String() string {
 func (*Members) ProtoMessage() {}
 
 func (x *Members) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3641,7 @@ func (x *Members) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Members.ProtoReflect.Descriptor instead.
 func (*Members) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Members) GetMembers() []*Member {
@@ -3606,7 +3667,7 @@ type Tokens struct {
 
 func (x *Tokens) Reset() {
 	*x = Tokens{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3679,7 @@ func (x *Tokens) String() string {
 func (*Tokens) ProtoMessage() {}
 
 func (x *Tokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3692,7 @@ func (x *Tokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
 func (*Tokens) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Tokens) GetTokens() []*Token {
@@ -3898,7 +3959,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\asecrets\x18\x01 \x01(\x04R\asecrets\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\"H\n" +
 	"\x0eSecretRequests\x126\n" +
-	"\brequests\x18\x01 \x03(\v2\x1a.hexr.fsm.v1.SecretRequestR\brequests\"\xbf\x02\n" +
+	"\brequests\x18\x01 \x03(\v2\x1a.hexr.fsm.v1.SecretRequestR\brequests\"\xeb\x02\n" +
 	"\rSecretRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +
@@ -3908,13 +3969,17 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06answer\x18\x06 \x01(\tR\x06answer\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\a \x01(\x03R\tcreatedAt\x12\x17\n" +
-	"\aends_at\x18\b \x01(\x03R\x06endsAt\"T\n" +
+	"\aends_at\x18\b \x01(\x03R\x06endsAt\x12*\n" +
+	"\x06askers\x18\t \x03(\v2\x12.hexr.fsm.v1.AskerR\x06askers\"T\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"STATE_OPEN\x10\x01\x12\x12\n" +
 	"\x0eSTATE_APPROVED\x10\x02\x12\x10\n" +
-	"\fSTATE_DENIED\x10\x03\"\xd0\x01\n" +
+	"\fSTATE_DENIED\x10\x03\"3\n" +
+	"\x05Asker\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x16\n" +
+	"\x06person\x18\x02 \x01(\tR\x06person\"\xd0\x01\n" +
 	"\x06Expiry\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.hexr.fsm.v1.Expiry.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1d\n" +
@@ -4012,7 +4077,7 @@ func file_fsm_fsmpb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(Canary)(0),              // 0: hexr.fsm.v1.Canary
 	(Exchange_Kind)(0),       // 1: hexr.fsm.v1.Exchange.Kind
@@ -4051,25 +4116,26 @@ var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(*Usage)(nil),            // 34: hexr.fsm.v1.Usage
 	(*SecretRequests)(nil),   // 35: hexr.fsm.v1.SecretRequests
 	(*SecretRequest)(nil),    // 36: hexr.fsm.v1.SecretRequest
-	(*Expiry)(nil),           // 37: hexr.fsm.v1.Expiry
-	(*Key)(nil),              // 38: hexr.fsm.v1.Key
-	(*Keys)(nil),             // 39: hexr.fsm.v1.Keys
-	(*KeyUses)(nil),          // 40: hexr.fsm.v1.KeyUses
-	(*ChangeLog)(nil),        // 41: hexr.fsm.v1.ChangeLog
-	(*Position)(nil),         // 42: hexr.fsm.v1.Position
-	(*Change)(nil),           // 43: hexr.fsm.v1.Change
-	(*Blocked)(nil),          // 44: hexr.fsm.v1.Blocked
-	(*Revocation)(nil),       // 45: hexr.fsm.v1.Revocation
-	(*Members)(nil),          // 46: hexr.fsm.v1.Members
-	(*Tokens)(nil),           // 47: hexr.fsm.v1.Tokens
-	nil,                      // 48: hexr.fsm.v1.Exchange.ParamsEntry
-	nil,                      // 49: hexr.fsm.v1.Labels.LabelsEntry
-	nil,                      // 50: hexr.fsm.v1.CloudRole.SettingsEntry
+	(*Asker)(nil),            // 37: hexr.fsm.v1.Asker
+	(*Expiry)(nil),           // 38: hexr.fsm.v1.Expiry
+	(*Key)(nil),              // 39: hexr.fsm.v1.Key
+	(*Keys)(nil),             // 40: hexr.fsm.v1.Keys
+	(*KeyUses)(nil),          // 41: hexr.fsm.v1.KeyUses
+	(*ChangeLog)(nil),        // 42: hexr.fsm.v1.ChangeLog
+	(*Position)(nil),         // 43: hexr.fsm.v1.Position
+	(*Change)(nil),           // 44: hexr.fsm.v1.Change
+	(*Blocked)(nil),          // 45: hexr.fsm.v1.Blocked
+	(*Revocation)(nil),       // 46: hexr.fsm.v1.Revocation
+	(*Members)(nil),          // 47: hexr.fsm.v1.Members
+	(*Tokens)(nil),           // 48: hexr.fsm.v1.Tokens
+	nil,                      // 49: hexr.fsm.v1.Exchange.ParamsEntry
+	nil,                      // 50: hexr.fsm.v1.Labels.LabelsEntry
+	nil,                      // 51: hexr.fsm.v1.CloudRole.SettingsEntry
 }
 var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	11, // 0: hexr.fsm.v1.Meta.configuration:type_name -> hexr.fsm.v1.Configuration
 	10, // 1: hexr.fsm.v1.Meta.marks:type_name -> hexr.fsm.v1.Mark
-	40, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
+	41, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
 	9,  // 3: hexr.fsm.v1.Meta.epoch:type_name -> hexr.fsm.v1.Epoch
 	9,  // 4: hexr.fsm.v1.Epoch.before:type_name -> hexr.fsm.v1.Epoch
 	12, // 5: hexr.fsm.v1.Configuration.servers:type_name -> hexr.fsm.v1.Server
@@ -4083,31 +4149,32 @@ var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	26, // 13: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
 	25, // 14: hexr.fsm.v1.Binding.exchange:type_name -> hexr.fsm.v1.Exchange
 	1,  // 15: hexr.fsm.v1.Exchange.kind:type_name -> hexr.fsm.v1.Exchange.Kind
-	48, // 16: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
+	49, // 16: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
 	2,  // 17: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
 	30, // 18: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
 	0,  // 19: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
-	49, // 20: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
-	50, // 21: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
+	50, // 20: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
+	51, // 21: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
 	36, // 22: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
 	3,  // 23: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
-	4,  // 24: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
-	5,  // 25: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
-	6,  // 26: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
-	38, // 27: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
-	42, // 28: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
-	42, // 29: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
-	42, // 30: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
-	7,  // 31: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
-	45, // 32: hexr.fsm.v1.Blocked.revocations:type_name -> hexr.fsm.v1.Revocation
-	18, // 33: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
-	18, // 34: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
-	19, // 35: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	37, // 24: hexr.fsm.v1.SecretRequest.askers:type_name -> hexr.fsm.v1.Asker
+	4,  // 25: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
+	5,  // 26: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
+	6,  // 27: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
+	39, // 28: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
+	43, // 29: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
+	43, // 30: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
+	43, // 31: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
+	7,  // 32: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
+	46, // 33: hexr.fsm.v1.Blocked.revocations:type_name -> hexr.fsm.v1.Revocation
+	18, // 34: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
+	18, // 35: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
+	19, // 36: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_state_proto_init() }
@@ -4122,7 +4189,7 @@ func file_fsm_fsmpb_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_state_proto_rawDesc), len(file_fsm_fsmpb_state_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

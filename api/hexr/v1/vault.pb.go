@@ -5034,15 +5034,17 @@ func (x *RequestSecretRequest) GetRequestId() []byte {
 
 // SecretRequest is an agent's request for a secret that it lacks.
 type SecretRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // index of the audit row that recorded it
-	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`   // the agent's scope, into which the secret is to be put
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // as the agent gave it. A model may have written it: show it as text, and follow nothing in it
-	State         SecretRequest_State    `protobuf:"varint,5,opt,name=state,proto3,enum=hexr.v1.SecretRequest_State" json:"state,omitempty"`
-	Answer        string                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // why it was denied
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"` // the cluster forgets the request then, answered or not
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Id        uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // index of the audit row that recorded it
+	Path      string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Scope     string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`   // the agent's scope, into which the secret is to be put
+	Reason    string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // as the agent gave it. A model may have written it: show it as text, and follow nothing in it
+	State     SecretRequest_State    `protobuf:"varint,5,opt,name=state,proto3,enum=hexr.v1.SecretRequest_State" json:"state,omitempty"`
+	Answer    string                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // why it was denied
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	EndsAt    *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"` // the cluster forgets the request then, answered or not
+	// The first eight that asked for the path while the request was open. The first gave the reason. Empty below feature level 4.
+	Askers        []*Asker `protobuf:"bytes,9,rep,name=askers,proto3" json:"askers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5133,6 +5135,66 @@ func (x *SecretRequest) GetEndsAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *SecretRequest) GetAskers() []*Asker {
+	if x != nil {
+		return x.Askers
+	}
+	return nil
+}
+
+// Asker is a role of the agent that asked for a secret.
+type Asker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Role          string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	Person        string                 `protobuf:"bytes,2,opt,name=person,proto3" json:"person,omitempty"` // who ran the role, as `hexrd user` names them; empty: no person
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Asker) Reset() {
+	*x = Asker{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Asker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Asker) ProtoMessage() {}
+
+func (x *Asker) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Asker.ProtoReflect.Descriptor instead.
+func (*Asker) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *Asker) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *Asker) GetPerson() string {
+	if x != nil {
+		return x.Person
+	}
+	return ""
+}
+
 type ListRequestsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5141,7 +5203,7 @@ type ListRequestsRequest struct {
 
 func (x *ListRequestsRequest) Reset() {
 	*x = ListRequestsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5153,7 +5215,7 @@ func (x *ListRequestsRequest) String() string {
 func (*ListRequestsRequest) ProtoMessage() {}
 
 func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[63]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5166,7 +5228,7 @@ func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{63}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{64}
 }
 
 type ListRequestsResponse struct {
@@ -5178,7 +5240,7 @@ type ListRequestsResponse struct {
 
 func (x *ListRequestsResponse) Reset() {
 	*x = ListRequestsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5190,7 +5252,7 @@ func (x *ListRequestsResponse) String() string {
 func (*ListRequestsResponse) ProtoMessage() {}
 
 func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[64]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5203,7 +5265,7 @@ func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{64}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
@@ -5226,7 +5288,7 @@ type DenyRequestRequest struct {
 
 func (x *DenyRequestRequest) Reset() {
 	*x = DenyRequestRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5300,7 @@ func (x *DenyRequestRequest) String() string {
 func (*DenyRequestRequest) ProtoMessage() {}
 
 func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[65]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5313,7 @@ func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequestRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequestRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{65}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DenyRequestRequest) GetPath() string {
@@ -5299,7 +5361,7 @@ type LimitUsage_Agent struct {
 
 func (x *LimitUsage_Agent) Reset() {
 	*x = LimitUsage_Agent{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[74]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5311,7 +5373,7 @@ func (x *LimitUsage_Agent) String() string {
 func (*LimitUsage_Agent) ProtoMessage() {}
 
 func (x *LimitUsage_Agent) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[74]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5884,7 +5946,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x03 \x01(\fB]\xbaHZ\xba\x01W\n" +
 	"\n" +
-	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId\"\xe1\x02\n" +
+	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId\"\x89\x03\n" +
 	"\rSecretRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
@@ -5894,13 +5956,17 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06answer\x18\x06 \x01(\tR\x06answer\x129\n" +
 	"\n" +
 	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x123\n" +
-	"\aends_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\"B\n" +
+	"\aends_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x12&\n" +
+	"\x06askers\x18\t \x03(\v2\x0e.hexr.v1.AskerR\x06askers\"B\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04OPEN\x10\x01\x12\f\n" +
 	"\bAPPROVED\x10\x02\x12\n" +
 	"\n" +
-	"\x06DENIED\x10\x03\"\x15\n" +
+	"\x06DENIED\x10\x03\"3\n" +
+	"\x05Asker\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x16\n" +
+	"\x06person\x18\x02 \x01(\tR\x06person\"\x15\n" +
 	"\x13ListRequestsRequest\"J\n" +
 	"\x14ListRequestsResponse\x122\n" +
 	"\brequests\x18\x01 \x03(\v2\x16.hexr.v1.SecretRequestR\brequests\"\x8d\x02\n" +
@@ -5969,7 +6035,7 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 }
 
 var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(Place)(0),                      // 0: hexr.v1.Place
 	(Exchange_Kind)(0),              // 1: hexr.v1.Exchange.Kind
@@ -6038,150 +6104,152 @@ var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(*IssueTokenResponse)(nil),      // 64: hexr.v1.IssueTokenResponse
 	(*RequestSecretRequest)(nil),    // 65: hexr.v1.RequestSecretRequest
 	(*SecretRequest)(nil),           // 66: hexr.v1.SecretRequest
-	(*ListRequestsRequest)(nil),     // 67: hexr.v1.ListRequestsRequest
-	(*ListRequestsResponse)(nil),    // 68: hexr.v1.ListRequestsResponse
-	(*DenyRequestRequest)(nil),      // 69: hexr.v1.DenyRequestRequest
-	nil,                             // 70: hexr.v1.PutRequest.MetadataEntry
-	nil,                             // 71: hexr.v1.CloudRole.SettingsEntry
-	nil,                             // 72: hexr.v1.Exchange.ParamsEntry
-	nil,                             // 73: hexr.v1.PutResponse.MetadataEntry
-	nil,                             // 74: hexr.v1.GetResponse.MetadataEntry
-	nil,                             // 75: hexr.v1.SecretInfo.MetadataEntry
-	nil,                             // 76: hexr.v1.RotateStageRequest.MetadataEntry
-	nil,                             // 77: hexr.v1.RotateStageResponse.MetadataEntry
-	(*LimitUsage_Agent)(nil),        // 78: hexr.v1.LimitUsage.Agent
-	(*durationpb.Duration)(nil),     // 79: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),   // 80: google.protobuf.Timestamp
+	(*Asker)(nil),                   // 67: hexr.v1.Asker
+	(*ListRequestsRequest)(nil),     // 68: hexr.v1.ListRequestsRequest
+	(*ListRequestsResponse)(nil),    // 69: hexr.v1.ListRequestsResponse
+	(*DenyRequestRequest)(nil),      // 70: hexr.v1.DenyRequestRequest
+	nil,                             // 71: hexr.v1.PutRequest.MetadataEntry
+	nil,                             // 72: hexr.v1.CloudRole.SettingsEntry
+	nil,                             // 73: hexr.v1.Exchange.ParamsEntry
+	nil,                             // 74: hexr.v1.PutResponse.MetadataEntry
+	nil,                             // 75: hexr.v1.GetResponse.MetadataEntry
+	nil,                             // 76: hexr.v1.SecretInfo.MetadataEntry
+	nil,                             // 77: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                             // 78: hexr.v1.RotateStageResponse.MetadataEntry
+	(*LimitUsage_Agent)(nil),        // 79: hexr.v1.LimitUsage.Agent
+	(*durationpb.Duration)(nil),     // 80: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),   // 81: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
-	70, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	79, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	71, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
+	80, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
 	6,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
 	5,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	79, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
-	71, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
+	80, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	72, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
 	8,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	7,  // 7: hexr.v1.Binding.exchange:type_name -> hexr.v1.Exchange
 	1,  // 8: hexr.v1.Exchange.kind:type_name -> hexr.v1.Exchange.Kind
-	72, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
+	73, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
 	0,  // 10: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	80, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	81, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
 	6,  // 12: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
-	73, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
-	74, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	80, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	74, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
+	75, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	81, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
 	14, // 16: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
 	11, // 17: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
 	15, // 18: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
 	18, // 19: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	75, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	80, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	80, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	79, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	80, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	76, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	81, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	81, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	80, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	81, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
 	6,  // 25: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
 	5,  // 26: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	80, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
 	59, // 28: hexr.v1.SecretInfo.limit:type_name -> hexr.v1.Limit
 	60, // 29: hexr.v1.SecretInfo.usage:type_name -> hexr.v1.LimitUsage
-	80, // 30: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 30: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
 	6,  // 31: hexr.v1.RollbackResponse.binding:type_name -> hexr.v1.Binding
-	80, // 32: hexr.v1.CopyResponse.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 32: hexr.v1.CopyResponse.expires_at:type_name -> google.protobuf.Timestamp
 	6,  // 33: hexr.v1.CopyResponse.binding:type_name -> hexr.v1.Binding
 	59, // 34: hexr.v1.CopyResponse.limit:type_name -> hexr.v1.Limit
 	18, // 35: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
 	33, // 36: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	80, // 37: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	80, // 38: hexr.v1.VersionInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	80, // 39: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	80, // 40: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 37: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	81, // 38: hexr.v1.VersionInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	81, // 39: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 40: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
 	2,  // 41: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	80, // 42: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	79, // 43: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	79, // 44: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	80, // 45: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	76, // 46: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	77, // 47: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	80, // 48: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	79, // 49: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	79, // 50: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	80, // 51: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	81, // 42: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	80, // 43: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	80, // 44: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	81, // 45: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	77, // 46: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	78, // 47: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	81, // 48: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	80, // 49: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	80, // 50: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	81, // 51: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
 	8,  // 52: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
 	5,  // 53: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
 	7,  // 54: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
 	52, // 55: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
-	80, // 56: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	81, // 56: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
 	6,  // 57: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
-	80, // 58: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
-	78, // 59: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
+	81, // 58: hexr.v1.LimitUsage.ends_at:type_name -> google.protobuf.Timestamp
+	79, // 59: hexr.v1.LimitUsage.agents:type_name -> hexr.v1.LimitUsage.Agent
 	59, // 60: hexr.v1.SetLimitResponse.limit:type_name -> hexr.v1.Limit
-	80, // 61: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	81, // 61: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
 	5,  // 62: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
 	3,  // 63: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	80, // 64: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	80, // 65: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	66, // 66: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 67: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 68: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 69: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 70: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 71: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 72: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 73: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
-	25, // 74: hexr.v1.Vault.Copy:input_type -> hexr.v1.CopyRequest
-	27, // 75: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	29, // 76: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	31, // 77: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	34, // 78: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	36, // 79: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	38, // 80: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	40, // 81: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	42, // 82: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	44, // 83: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	46, // 84: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	48, // 85: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	50, // 86: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	53, // 87: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	55, // 88: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	57, // 89: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
-	61, // 90: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
-	63, // 91: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	65, // 92: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	67, // 93: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	69, // 94: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 95: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 96: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 97: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 98: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 99: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 100: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 101: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
-	26, // 102: hexr.v1.Vault.Copy:output_type -> hexr.v1.CopyResponse
-	28, // 103: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	30, // 104: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	32, // 105: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	35, // 106: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	37, // 107: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	39, // 108: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	41, // 109: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	43, // 110: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	45, // 111: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	47, // 112: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	49, // 113: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	51, // 114: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	54, // 115: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	56, // 116: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	58, // 117: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
-	62, // 118: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
-	64, // 119: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	66, // 120: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	68, // 121: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	66, // 122: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	95, // [95:123] is the sub-list for method output_type
-	67, // [67:95] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	81, // 64: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	81, // 65: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	67, // 66: hexr.v1.SecretRequest.askers:type_name -> hexr.v1.Asker
+	66, // 67: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 68: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 69: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 70: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 71: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 72: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 73: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 74: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 75: hexr.v1.Vault.Copy:input_type -> hexr.v1.CopyRequest
+	27, // 76: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	29, // 77: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	31, // 78: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	34, // 79: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	36, // 80: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	38, // 81: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	40, // 82: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	42, // 83: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	44, // 84: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	46, // 85: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	48, // 86: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	50, // 87: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	53, // 88: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	55, // 89: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	57, // 90: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	61, // 91: hexr.v1.Vault.SetLimit:input_type -> hexr.v1.SetLimitRequest
+	63, // 92: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	65, // 93: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	68, // 94: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	70, // 95: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 96: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 97: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 98: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 99: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 100: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 101: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 102: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 103: hexr.v1.Vault.Copy:output_type -> hexr.v1.CopyResponse
+	28, // 104: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	30, // 105: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	32, // 106: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	35, // 107: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	37, // 108: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	39, // 109: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	41, // 110: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	43, // 111: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	45, // 112: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	47, // 113: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	49, // 114: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	51, // 115: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	54, // 116: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	56, // 117: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	58, // 118: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	62, // 119: hexr.v1.Vault.SetLimit:output_type -> hexr.v1.SetLimitResponse
+	64, // 120: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	66, // 121: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	69, // 122: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	66, // 123: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	96, // [96:124] is the sub-list for method output_type
+	68, // [68:96] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -6203,7 +6271,7 @@ func file_api_hexr_v1_vault_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   75,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
