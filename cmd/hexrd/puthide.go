@@ -16,9 +16,9 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/devproject"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -28,29 +28,13 @@ func hideKnownKey(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, 
 	if visibility.Judge(*v).Preset.Name == "" {
 		return nil, nil
 	}
-	decided := namesScope(cmd) && cmd.Flag("agent").Value.String() != projectOf(cmd) // other agents or roles may need to read it
-	v.Stored = map[string]string{}
-	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
-		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
-		for s, err := range c.List(ctx, client.ListOptions{Scope: scope}) {
-			if err != nil { // the put reports it
-				break
-			}
-			stored.All[s.GetPath()], v.Stored[s.GetPath()] = s, visibility.Unread
-		}
-		who, _ := c.WhoAmI(ctx)
-		decided = decided || who.GetClass() != "agent" // a provisioner has hidden the key, or made it readable
-		decided = decided || stored.All[v.Name] != nil // the program may depend on reading it
-		stored.Agent = hexrv1.SplitID(who.GetTakenFor())
-		_, err := quarantine.Filter(ctx, calledDevDir(cmd), stored)
+	var service presets.Service
+	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) (err error) {
+		service, err = importer.DefaultPreset(ctx, c, calledDevDir(cmd), scope, rewrittenFilesOf(projectOf(cmd)), v)
 		return err
 	})
-	files := rewrittenFilesOf(projectOf(cmd))
-	for _, name := range files.Readable() {
-		v.Stored[name] = files.Get(name)
-	}
-	service := visibility.Judge(*v).Preset
-	if err != nil || decided || !fitsPreset(*v, service) || service.NeedsProxyIn(v.Name) && !proxyModeOf(cmd).Proxies() {
+	forOthers := namesScope(cmd) && cmd.Flag("agent").Value.String() != projectOf(cmd) // other agents or roles may need to read it
+	if err != nil || forOthers || service.Name == "" {
 		return nil, err
 	}
 	if note := service.NoteFor(v.Name, proxyModeOf(cmd).SetsBaseURLs()); note != "" {
@@ -67,12 +51,6 @@ func proxyModeOf(cmd *cobra.Command) devproject.ProxyMode {
 	return w.ProjectOf(projectOf(cmd)).ProxyMode()
 }
 
-// fitsPreset reports whether `--broker SERVICE` is right for a variable.
-func fitsPreset(v visibility.Variable, service presets.Service) bool {
-	named, _ := presets.Of(v.Name)
-	return named.IsPublic() && service.Name != "" && presets.Misdirected(service.Binding(), v.Beside, os.Getenv) == nil
-}
-
 // hidingFlags returns the flags of a put that hides a service's key, after a space. They are empty if the service has no name.
 func hidingFlags(v visibility.Variable, service presets.Service) (flags string, needsProxy bool) {
 	if v.Name = path.Base(v.Name); len(service.Keys) > 0 && !slices.Contains(slices.Concat(service.Keys, service.Aliases), v.Name) {
@@ -81,7 +59,7 @@ func hidingFlags(v visibility.Variable, service presets.Service) (flags string, 
 	switch {
 	case service.Name == "":
 		return "", false
-	case fitsPreset(v, service):
+	case importer.FitsPreset(v, service):
 		return " --broker " + service.Name, service.NeedsProxyIn(v.Name)
 	default:
 		return " --broker custom --to https://HOST" + targets.PlaceFlag(service.Targets[0]), true
@@ -102,7 +80,7 @@ func askForBinding(ctx context.Context, cmd *cobra.Command, c *client.Client, v 
 		"To let agents read it, run `%[2]s --broker none`", v.Name, commandLine(cmd), flags)
 }
 
-// suggestBroker tells whoever has put a known service's key as a plain secret how to hide it.
+// suggestBroker tells whoever has put a known service's key as a readable secret how to hide it.
 // It also warns of a binding that looks like a mistake.
 func suggestBroker(cmd *cobra.Command, v visibility.Variable, resp *hexrv1.PutResponse) {
 	if err := presets.Misdirected(resp.GetBinding(), func(name string) string { return v.File[name] }, os.Getenv); err != nil {

@@ -42,6 +42,7 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 		return err
 	}
 	if who.DevDir != "" {
+		cfg.Files = readRewrittenFiles
 		if cfg.Dev, err = find(cmd, who.DevDir); err != nil {
 			return err
 		}

@@ -18,8 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/internal/bounded"
 	"github.com/hexrdev/hexrd/internal/shell"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -98,13 +97,12 @@ func withoutMark(value []byte) []byte {
 	return value
 }
 
-// fitValue prepares a value for its binding, which is nil for a readable value. No header can carry spaces around a key, so it trims them.
+// fitValue adds a remedy and a warning to importer.FitValue.
 func fitValue(cmd *cobra.Command, value []byte, b *hexrv1.Binding) ([]byte, error) {
-	if targets.IsHTTPKey(b) {
-		if value = bytes.TrimSpace(value); visibility.IsWord(string(value)) {
-			return nil, exit.Usagef("the value can't be hidden: %s. Nothing was changed. To let agents read it, run `%s %s --broker none%s`",
-				visibility.WordRule, strings.Replace(cmd.CommandPath(), "rotate", "put", 1), shell.Word(cmd.Flags().Arg(0)), repeatFlags(cmd, "scope", "agent", "tenant", "file")+callerFlags(cmd))
-		}
+	value, err := importer.FitValue(value, b)
+	if err != nil {
+		return nil, exit.Usagef("%w. Nothing was changed. To let agents read it, run `%s %s --broker none%s`",
+			err, strings.Replace(cmd.CommandPath(), "rotate", "put", 1), shell.Word(cmd.Flags().Arg(0)), repeatFlags(cmd, "scope", "agent", "tenant", "file")+callerFlags(cmd))
 	}
 	warnOfDoubt(cmd, value)
 	return value, nil

@@ -59,7 +59,7 @@ func TestSignIn(t *testing.T) {
 	click("[action='secret/put'] button")
 	onPage(browser, t, `document.body.innerText.match("api/key")?.[0]`)
 	click("nav [href=activity]")
-	onPage(browser, t, `location.pathname.endsWith("activity") && document.querySelector("main").innerText.match(/ann_40acme.test.*api\/key/s)?.[0]`)
+	onPage(browser, t, `location.pathname.endsWith("activity") && document.querySelector("main").innerText.match(/ann@acme.test as provisioner acme.*api\/key/s)?.[0]`)
 
 	w.shell(t, "hexrd --context prod list --agent acme/bot", "api/key")
 	if p.refreshed.Load() < 2 {

@@ -16,11 +16,11 @@ func (s *Server) showAccess(w http.ResponseWriter, r *http.Request) {
 	rows, _ := s.current().feed.newest()
 	for _, row := range rows {
 		if err == nil && row.GetIndex() == index {
-			s.render(w, http.StatusOK, "access", "page", row)
+			s.render(w, r, "access", row)
 			return
 		}
 	}
-	s.fail(w, http.StatusNotFound, fmt.Errorf("the console keeps only the newest %d accesses, and row %s is not among them: use `hexrd audit query`",
+	s.fail(w, r, http.StatusNotFound, fmt.Errorf("the console keeps only the newest %d accesses, and row %s is not among them: use `hexrd audit query`",
 		maxRows, r.PathValue("index")))
 }
 
@@ -35,12 +35,12 @@ func (s *Server) proveAccess(w http.ResponseWriter, r *http.Request) {
 	}
 	signed, err := s.current().client.AuditCheckpoint(ctx, &hexrv1.CheckpointRequest{Prove: &index})
 	if err != nil {
-		s.fail(w, statusOf(err), err)
+		s.fail(w, r, statusOf(err), err)
 		return
 	}
 	text, err := audit.Proof{Row: signed.GetRow(), Hashes: signed.GetProof(), Checkpoint: []byte(signed.GetCheckpoint())}.Marshal()
 	if err != nil {
-		s.fail(w, http.StatusBadGateway, err)
+		s.fail(w, r, http.StatusBadGateway, err)
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -20,7 +20,7 @@ const (
 type accesses struct {
 	Filter  filter
 	Query   string // the filter, for the page's next question
-	Rows    []*hexrv1.AuditRow
+	Rows    []access
 	Found   int // also what the table has no room for
 	Refused int
 	Cut     bool // there may be more than the page looks at
@@ -39,14 +39,14 @@ type bar struct {
 func (s *Server) showActivity(w http.ResponseWriter, r *http.Request) {
 	v := s.current()
 	if !maySeeAudit(v.class()) {
-		s.render(w, http.StatusOK, "activity", "page", nil)
+		s.render(w, r, "activity", nil)
 		return
 	}
 	f := s.filterOf(r.URL.Query())
 	if !r.URL.Query().Has("last") {
 		f.Last = v.periodOfLatest(f)
 	}
-	s.render(w, http.StatusOK, "activity", "page", v.accesses(f))
+	s.render(w, r, "activity", v.accesses(f))
 }
 
 // periodOfLatest returns the shortest of the page's periods that fills the table as far as any does.
@@ -62,12 +62,12 @@ func (v *viewer) periodOfLatest(f filter) string {
 }
 
 func (s *Server) showAccesses(w http.ResponseWriter, r *http.Request) {
-	s.render(w, http.StatusOK, "activity", "accesses", s.current().accesses(s.filterOf(r.URL.Query())))
+	renderPart(w, "activity", "accesses", s.current().accesses(s.filterOf(r.URL.Query())))
 }
 
 func (s *Server) filterOf(q url.Values) filter {
 	f := filter{
-		Agent: q.Get("agent"), Path: q.Get("path"), Outcome: q.Get("outcome"), Last: cmp.Or(q.Get("last"), defaultLast),
+		Search: q.Get("search"), Outcome: q.Get("outcome"), Last: cmp.Or(q.Get("last"), defaultLast),
 		Live: q.Get("paused") == "", Own: q.Get("own") != "", All: q.Get("all") != "",
 	}
 	if s.current().class() != "agent" { // an agent sees only its own accesses anyway
@@ -77,7 +77,7 @@ func (s *Server) filterOf(q url.Values) filter {
 }
 
 func (f filter) query() string {
-	q := url.Values{"agent": {f.Agent}, "path": {f.Path}, "outcome": {f.Outcome}, "last": {f.Last}}
+	q := url.Values{"search": {f.Search}, "outcome": {f.Outcome}, "last": {f.Last}}
 	if f.Own {
 		q.Set("own", "1")
 	}
@@ -102,7 +102,7 @@ func (v *viewer) accesses(f filter) accesses {
 		}
 		a.Found++
 		if len(a.Rows) < maxShown {
-			a.Rows = append(a.Rows, rows[i])
+			a.Rows = append(a.Rows, accessOf(rows[i]))
 		}
 		b := &a.Bars[min(timeBars-1, int(rows[i].GetTime().AsTime().Sub(a.From)/(last/timeBars)))]
 		if rows[i].Refused() {

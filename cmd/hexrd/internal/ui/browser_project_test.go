@@ -18,6 +18,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -126,16 +127,10 @@ func (p *project) console() string {
 	return ""
 }
 
-// seeRow waits for a table row that has both texts as whole cells.
-func (b *browser) seeRow(cell, other string) {
-	b.t.Helper()
-	b.see(fmt.Sprintf("tr[*[.=%q] and *[.=%q]]", cell, other), cell)
-}
-
 // TestInABrowserInAProject runs a developer's first six commands, and then uses the console that the last one opens.
 func TestInABrowserInAProject(t *testing.T) {
 	p, allRight := newProject(t), strings.Repeat("the right key\n", len(services))
-	p.hexrd("run --import .env --rewrite=false -- python3 agent.py", "", allRight) // the console shows only stored secrets
+	p.hexrd("run --import .env --rewrite=false -- python3 agent.py", "", allRight)
 	p.hexrd("list", "", "hidden from the program")
 	p.hexrd("put OPENAI_API_KEY", secretValue+"OPENAI_API_KEY", "api.openai.com")
 	p.hexrd("delete TAVILY_API_KEY", "", "TAVILY_API_KEY")
@@ -152,10 +147,9 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.seeRow("TAVILY_API_KEY", "deleted")
 	b.see(`tbody/tr[1][th="DATABASE_URL"]`, "Yes, secret but readable")
 	b.see(`tbody/tr[2][th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
-	b.seeRow("LOG_LEVEL", "Yes, plain setting")
+	b.seeRow("LOG_LEVEL", "Yes, "+visibility.Setting)
 	b.see(`tr[th="SEARCH_KEY"]`, "Not an HTTP key: too short")
 	b.see("summary", "You are /hexr/provisioner/dev/dev")
-	b.look("project")
 	b.click("a", "TAVILY_API_KEY")
 	b.see("h1", "TAVILY_API_KEY")
 	b.click("button", "Restore")
@@ -193,7 +187,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.click("a", "Secrets")
 	b.see("h2", "For dev/shop")
 	b.click("a", "DATABASE_URL")
-	b.see("h1", "DATABASE_URL")
+	b.see("p", "still has a value for this name in .env: line 2")
 	b.click("summary", "Rotate")
 	b.typeInto("#value", "postgres://shop:rotated@db/shop")
 	b.click("button", "Rotate to this value")
@@ -203,4 +197,59 @@ func TestInABrowserInAProject(t *testing.T) {
 	if rows := p.hexrd("dev exec "+devAuditor+" -- "+testcluster.Program(t)+" audit query --operation put", "", "ACME_KEY"); strings.Contains(rows, probeAgent) {
 		t.Errorf("the probe ran without a click:\n%s", rows)
 	}
+}
+
+// TestInABrowserWithRewrittenFiles follows an import without flags. The program must get what the console says.
+func TestInABrowserWithRewrittenFiles(t *testing.T) {
+	p := newProject(t)
+	p.hexrd("run --import .env -- python3 agent.py", "", "the right key")
+	p.hexrd("put LOG_LEVEL", "debug", "LOG_LEVEL")
+	b := openBrowser(t)
+	b.do(chromedp.Navigate(p.console()))
+	b.see("h2", "In the project's files")
+	b.seeRow("DATABASE_URL", ".env: line 2")
+	b.see(`tr[th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
+	b.lacks(`[aria-label^=Variables] :is(a, button)`)
+	b.click("a", "LOG_LEVEL")
+	b.see("p", "LOG_LEVEL has its value in .env: line 3")
+	b.lacks("main button")
+	p.hexrd("destroy LOG_LEVEL --all", "", "LOG_LEVEL")
+
+	b.click("a", "Secrets")
+	b.see("h2", "For dev/shop")
+	b.look("project")
+	b.click("summary", "New secret")
+	b.typeInto("#path", "WEATHER_API_KEY")
+	b.typeInto("#value", secretValue)
+	b.click("button", "Store")
+	b.see(`p[@class="mistake"]`, "Path: WEATHER_API_KEY has its value in .env: line 4")
+	p.hexrd("run -- printenv WEATHER_API_KEY", "", "a81f3c9d7e")
+
+	// A known key is hidden, as by `hexrd put`, whichever of the project's identities stores it.
+	for choice, name := range map[string]string{"": "ANTHROPIC_API_KEY", "dev/shop": "GROQ_API_KEY"} {
+		if choice != "" {
+			b.leave(`document.querySelector(".choice[value='` + choice + `']").click()`)
+		}
+		b.leave(`location = "secrets"`)
+		b.click("summary", "New secret")
+		b.typeInto("#path", name)
+		b.typeInto("#value", secretValue)
+		b.click("button", "Store")
+		b.see("p", "Stored. A broker sends it to api.")
+		p.hexrd("run -- printenv "+name, "", "hexr~"+name)
+		if choice != "" {
+			b.see("p", "only a provisioner can change it")
+			b.become("The project dev/shop")
+		}
+	}
+
+	for _, choice := range []string{devAuditor, devOperator, "/hexr/provisioner/dev/dev"} {
+		b.become(choice)
+		b.see("summary", "You are "+choice)
+	}
+	b.become("The project dev/shop")
+	b.click("a", "Activity")
+	b.see("summary", "You are "+devOperator)
+	b.click("a", "Secrets")
+	b.see("summary", "New secret")
 }

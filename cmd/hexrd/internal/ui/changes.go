@@ -4,152 +4,110 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/internal/presets"
+	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-const (
-	maxForm      = 4 << 20 // a value of 1 MiB takes up to three times as much in a form
-	randomLength = 32
-)
+const randomLength = 32
 
-// done says what a change did. The page's address names it, so it can't say anything else.
-var done = map[string]string{
-	"put":      "Stored.",
-	"rotate":   "Rotated. The previous version is kept for a day.",
-	"random":   "Rotated to a random value. The previous version is kept for a day.",
-	"delete":   "Deleted. Agents can't read it any more.",
-	"undelete": "Restored.",
-	"rollback": "Rolled back. The current version is a copy of the one you chose.",
+var errChanged = errors.New("the secret has changed since that page was loaded, so the console did nothing. This page shows the secret as it is now")
 
-	"ask":      "Request sent to your tenant's provisioners.",
-	"answered": "That request was already answered; see below. To ask again, give another reason.",
-	"approve":  "Approved. The agent can now use the secret.",
-	"deny":     "Denied. The agent can see your answer.",
+func secretPage(path, scope string) string {
+	return "secret?" + url.Values{"path": {path}, "scope": {scope}}.Encode()
 }
 
-var errNoValue = fmt.Errorf("%w: the value is empty, so paste it into the field", client.ErrInvalid)
+func fromSecret(f form) string { return secretPage(f.Get("path"), f.Get("scope")) }
 
-var errNoChange = fmt.Errorf("%w: unknown form", client.ErrNotFound)
-
-// change does what a form asks for in the viewer's name, and leads the browser to the page that do returns.
-func (s *Server) change(do func(ctx context.Context, v *viewer, change string, form url.Values) (page string, err error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
-		defer cancel()
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-		if r.ParseForm() != nil {
-			s.fail(w, http.StatusBadRequest, errors.New("cannot read the form: a value can be at most 1 MiB"))
-			return
-		}
-		page, err := do(ctx, s.current().onSecrets(), r.PathValue("change"), r.PostForm)
-		if err != nil {
-			s.fail(w, statusOf(err), err)
-			return
-		}
-		s.goTo(w, page)
+// changeSecret changes a secret, if that still has the version that the page showed. A value goes one way: no page ever shows one.
+func (s *Server) changeSecret(ctx context.Context, f form) (page, done string, err error) {
+	v := s.current().onSecrets()
+	info, err := v.client.Describe(ctx, f.Get("path"), f.Get("scope"))
+	if err != nil {
+		return "", "", err
 	}
-}
-
-// changeSecret puts, rotates, rolls back, deletes or undeletes a secret. A value goes one way: no page ever shows one.
-func changeSecret(ctx context.Context, v *viewer, change string, form url.Values) (page string, err error) {
-	path, scope := form.Get("path"), form.Get("scope")
-	switch change {
-	case "put":
-		scope, err = v.put(ctx, form)
+	if f.Get("current") != strconv.FormatUint(info.GetVersion(), 10) {
+		return "", "", errChanged
+	}
+	if err := s.checkNotInFile(info); err != nil {
+		return "", "", err
+	}
+	switch f.name {
 	case "rotate", "random":
-		err = v.rotate(ctx, form, change == "random")
+		done, err = v.rotate(ctx, info, f)
 	case "rollback":
-		err = v.rollback(ctx, form)
+		done, err = v.rollback(ctx, info, f)
 	case "delete":
-		_, err = v.client.Delete(ctx, path, scope)
+		done = "Deleted. Agents can't use it any more."
+		_, err = v.client.Delete(ctx, info.GetPath(), info.GetScope())
 	case "undelete":
-		_, err = v.recorder.Undelete(ctx, v.client, path, scope)
+		done = "Restored."
+		_, err = v.recorder.Undelete(ctx, v.client, info.GetPath(), info.GetScope())
 	default:
-		err = errNoChange
+		err = errNoForm
 	}
-	return "secret?" + url.Values{"path": {path}, "scope": {scope}, "done": {change}}.Encode(), err
+	return fromSecret(f), done, err
 }
 
-// put stores a new secret, and returns the scope that it has. One that is there is never overwritten: that is
-// what a rotation is for.
-func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
-	value, err := valueOf(form)
+// rotate replaces a value. The cluster's rotation cannot set an expiry, so a put stores a value that needs one.
+func (v *viewer) rotate(ctx context.Context, old *hexrv1.SecretInfo, f form) (done string, err error) {
+	lifetime, err := v.lifetimeAfter(ctx, old, f)
 	if err != nil {
 		return "", err
 	}
-	none := uint64(0)
-	o := client.PutOptions{Expected: &none}
-	if v.class() == "provisioner" {
-		o.Scope = v.scope(v.id().Tenant, form.Get("agent"))
-		o.Binding = bindingOf(form)
-	}
-	if every := form.Get("rotation"); every != "" {
-		d, err := hexrv1.ParseDuration(every)
-		if err != nil {
-			return "", fmt.Errorf("%w: rotation interval: %w", client.ErrInvalid, err)
-		}
-		o.Rotation = &d
-	}
-	resp, err := targets.Put(ctx, v.client, form.Get("path"), value, o)
+	value, err := v.nextValue(ctx, old, f)
 	if err != nil {
 		return "", err
 	}
-	return resp.GetScope(), v.recorder.Put(ctx, resp, value)
+	previousUntil := old.GetExpiresAt()
+	if lifetime > 0 {
+		o := client.PutOptions{Scope: old.GetScope(), Expected: new(old.GetVersion()), Metadata: old.GetMetadata(), ExpiresIn: lifetime}
+		_, err = v.put(ctx, old.GetPath(), value, o)
+	} else {
+		var rotated client.Rotated
+		rotated, err = v.recorder.Rotate(ctx, v.client, old.GetPath(), client.RotateOptions{Scope: old.GetScope(), Value: value})
+		previousUntil = timestamppb.New(rotated.PreviousUntil)
+	}
+	if previousUntil == nil {
+		return "Rotated.", blame(err)
+	}
+	return "Rotated. The previous version is kept until " + date(previousUntil) + ".", blame(err)
 }
 
-func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err error) {
-	o := client.RotateOptions{Scope: form.Get("scope")}
-	if random {
-		old, err := calls.Replaced(ctx, v.client, form.Get("path"), o.Scope)
-		if err != nil {
-			return err
-		}
-		if o.Generate, err = calls.UnlessFields(ctx, v.client, old, "", client.Password(randomLength, "")); err != nil {
-			return err
-		}
-	} else if o.Value, err = valueOf(form); err != nil {
-		return err
+// lifetimeAfter returns how long the version after old lives, or 0 if it never expires. An empty field keeps the time of old's expiry.
+func (v *viewer) lifetimeAfter(ctx context.Context, old *hexrv1.SecretInfo, f form) (time.Duration, error) {
+	if f.Get("expires") != "" || old.GetExpiresAt() == nil {
+		return lifetimeOf(f)
 	}
-	_, err = v.recorder.Rotate(ctx, v.client, form.Get("path"), o)
-	return err
+	status, err := v.client.Status(ctx) // this machine's clock may differ from the cluster's
+	return max(time.Second, old.GetExpiresAt().AsTime().Sub(status.GetTime().AsTime())), err
 }
 
-// rollback fails if the secret has changed since the page showed it.
-func (v *viewer) rollback(ctx context.Context, form url.Values) error {
-	version, badVersion := strconv.ParseUint(form.Get("version"), 10, 64)
-	shown, badCurrent := strconv.ParseUint(form.Get("current"), 10, 64)
-	if badVersion != nil || badCurrent != nil {
-		return fmt.Errorf("%w: choose a version on the secret's page", client.ErrInvalid)
+func (v *viewer) nextValue(ctx context.Context, old *hexrv1.SecretInfo, f form) ([]byte, error) {
+	if f.name != "random" {
+		return valueOf(f, old.GetBinding())
 	}
-	_, err := v.recorder.Rollback(ctx, v.client, form.Get("path"), client.RollbackOptions{Scope: form.Get("scope"), Version: version, Expected: &shown})
-	return err
+	generate, err := calls.UnlessFields(ctx, v.client, old, "", client.Password(randomLength, ""))
+	if err != nil {
+		return nil, err
+	}
+	return generate(ctx)
 }
 
-// bindingOf is who uses a value, as a provisioner chose. nil keeps the binding of an expired secret, or of the tenant's.
-func bindingOf(form url.Values) *hexrv1.Binding {
-	if preset, ok := presets.FindPublic(form.Get("broker")); ok {
-		return preset.Binding()
+func (v *viewer) rollback(ctx context.Context, s *hexrv1.SecretInfo, f form) (done string, _ error) {
+	version, err := strconv.ParseUint(f.Get("version"), 10, 64)
+	if err != nil {
+		return "", fieldError{"version", "Earlier version", errors.New("choose one from the list")}
 	}
-	if form.Get("broker") == "none" {
-		return &hexrv1.Binding{}
+	live := s.GetVersion()
+	if s.GetVersionDeleted() || s.GetDestroyed() {
+		live = 0
 	}
-	return nil
-}
-
-// valueOf reads the value as it was pasted: browsers send each end of a line as two characters.
-func valueOf(form url.Values) ([]byte, error) {
-	value := client.WithoutNewline([]byte(strings.ReplaceAll(form.Get("value"), "\r\n", "\n")))
-	if len(value) == 0 {
-		return nil, errNoValue
-	}
-	return value, nil
+	_, err = v.recorder.Rollback(ctx, v.client, s.GetPath(), client.RollbackOptions{Scope: s.GetScope(), Version: version, Expected: &live})
+	return fmt.Sprintf("Rolled back. The current version is a copy of version %d.", version), err
 }

@@ -1,13 +1,11 @@
 package ui
 
 import (
-	"net/http"
-	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -20,31 +18,58 @@ func botAndConsole(t *testing.T) (*client.Client, *visitor) {
 	return c.Client("/agent/acme/bot/main"), visit(t, s)
 }
 
-// putForForm stores a version, and returns the form fields that name its secret.
-func putForForm(t *testing.T, c *client.Client, path, value string, o client.PutOptions) url.Values {
+// store puts a version, and returns the page of its secret.
+func store(t *testing.T, c *client.Client, path, value string, o client.PutOptions) string {
 	t.Helper()
 	stored, err := c.Put(t.Context(), path, []byte(value), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return url.Values{"path": {path}, "scope": {stored.GetScope()}}
+	return secretPage(path, stored.GetScope())
+}
+
+func describe(t *testing.T, c *client.Client, path string) *hexrv1.SecretInfo {
+	t.Helper()
+	info, err := c.Describe(t.Context(), path, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info
 }
 
 func TestFieldsAreNotRandomised(t *testing.T) {
 	t.Parallel()
 	bot, v := botAndConsole(t)
-	form := putForForm(t, bot, "db", `{"password":"old","user":"app"}`, client.PutOptions{Object: true})
-	if _, body := v.get("secret?" + form.Encode()); strings.Contains(body, "secret/random") || !strings.Contains(body, "rotate --file") {
+	page := store(t, bot, "db", `{"password":"old","user":"app"}`, client.PutOptions{Object: true})
+	if _, body := v.get(page); strings.Contains(body, "secret/random") || !strings.Contains(body, "rotate --file") {
 		t.Errorf("the page offers a random value, or no alternative:\n%s", body)
 	}
-	if status, body := v.post("secret/random", form); status != http.StatusConflict || !strings.Contains(body, "rotate db --file") {
-		t.Errorf("a stale page's form gets %d:\n%s", status, body)
-	}
+	v.send("secret/random", v.form(page, "secret/rotate"), "rotate db --file")
 	if got, err := bot.Get(t.Context(), "db"); err != nil || !got.Object {
 		t.Errorf("the fields are gone: %v", err)
 	}
-	if status, body := v.post("secret/random", putForForm(t, bot, "db", "single", client.PutOptions{})); status != http.StatusOK {
-		t.Errorf("a single value gets %d:\n%s", status, body)
+	v.submit(store(t, bot, "db", "single", client.PutOptions{}), "secret/random", "Rotated.")
+}
+
+func TestRotationKeepsTheExpiry(t *testing.T) {
+	t.Parallel()
+	bot, v := botAndConsole(t)
+	page := store(t, bot, "k", "first", client.PutOptions{ExpiresIn: 48 * time.Hour, Metadata: map[string]string{"owner": "ann"}})
+	expiry := describe(t, bot, "k").GetExpiresAt().AsTime()
+	for _, step := range []struct {
+		change, expires, says string
+		want                  time.Time
+	}{
+		{"rotate", "", "Rotated.", expiry},
+		{"random", "", "Rotated.", expiry},
+		{"rotate", "soon", "Expires after: enter a time", expiry},
+		{"rotate", "7d", "Rotated.", expiry.Add(5 * 24 * time.Hour)},
+		{"rotate", "never", "Rotated.", time.Unix(0, 0)},
+	} {
+		v.submit(page, "secret/"+step.change, step.says, "value", "next", "expires", step.expires)
+		if got := describe(t, bot, "k"); got.GetExpiresAt().AsTime().Sub(step.want).Abs() > time.Hour || got.GetMetadata()["owner"] != "ann" {
+			t.Errorf("%s with %q leaves %v", step.change, step.expires, got)
+		}
 	}
 }
 
@@ -52,26 +77,18 @@ func TestRollbackWhenTheCurrentVersionIsGone(t *testing.T) {
 	t.Parallel()
 	bot, v := botAndConsole(t)
 	for path, lifetime := range map[string]time.Duration{"destroyed": 0, "expired": time.Second} {
-		putForForm(t, bot, path, "first", client.PutOptions{})
-		form := putForForm(t, bot, path, "second", client.PutOptions{ExpiresIn: lifetime})
+		store(t, bot, path, "first", client.PutOptions{})
+		page := store(t, bot, path, "second", client.PutOptions{ExpiresIn: lifetime})
 		if lifetime == 0 {
 			if _, err := bot.Destroy(t.Context(), path, "", 2); err != nil {
 				t.Fatal(err)
 			}
 		}
-		var page string
 		testcluster.Until(t, "the version to be gone", func() bool {
-			_, page = v.get("secret?" + form.Encode())
-			return strings.Contains(page, "The current version was destroyed")
+			_, body := v.get(page)
+			return strings.Contains(body, "The current version was destroyed")
 		})
-		for _, field := range regexp.MustCompile(`name="(current|version)"(?:><option)? value="(\d+)"`).FindAllStringSubmatch(page, -1) {
-			form.Set(field[1], field[2])
-		}
-		for _, want := range []int{http.StatusOK, http.StatusConflict} { // the second time, the page is stale
-			if status, _ := v.post("secret/rollback", form); status != want {
-				t.Errorf("%s: the rollback gets %d, want %d", path, status, want)
-			}
-		}
+		v.submit(page, "secret/rollback", "Rolled back.", "version", "1")
 		if got, err := bot.Get(t.Context(), path); err != nil || got.Text() != "first" {
 			t.Errorf("%s: the agent does not get the first value: %v", path, err)
 		}
@@ -83,9 +100,9 @@ func TestRollbackWhenVaultDeletedTheCurrentVersion(t *testing.T) {
 	c := testcluster.Start(t, 1)
 	v := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}}))
 	bot := c.Client("/agent/acme/bot/main")
-	putForForm(t, bot, "k", "first", client.PutOptions{})
-	putForForm(t, bot, "k", "second", client.PutOptions{})
-	form := putForForm(t, bot, "k", "third", client.PutOptions{})
+	store(t, bot, "k", "first", client.PutOptions{})
+	store(t, bot, "k", "second", client.PutOptions{})
+	page := store(t, bot, "k", "third", client.PutOptions{})
 	if _, err := c.Operator.SetSetting(t.Context(), "vault_api", "true"); err != nil {
 		t.Fatal(err)
 	}
@@ -94,14 +111,11 @@ func TestRollbackWhenVaultDeletedTheCurrentVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = resp.Body.Close()
-	_, page := v.get("secret?" + form.Encode())
-	if !strings.Contains(page, "vault kv undelete") || strings.Contains(page, "secret/undelete") || strings.Contains(page, "secret/rotate") {
-		t.Errorf("the page offers what cannot work:\n%s", page)
+	_, body := v.get(page)
+	if !strings.Contains(body, "vault kv undelete") || strings.Contains(body, "secret/undelete") || strings.Contains(body, "secret/rotate") {
+		t.Errorf("the page offers what cannot work:\n%s", body)
 	}
-	for _, field := range regexp.MustCompile(`name="(current|version)"(?:><option)? value="(\d+)"`).FindAllStringSubmatch(page, -1) {
-		form.Set(field[1], field[2])
-	}
-	v.post("secret/rollback", form)
+	v.submit(page, "secret/rollback", "Rolled back.", "version", "1")
 	if got, err := bot.Get(t.Context(), "k"); err != nil || got.Text() != "first" {
 		t.Errorf("the agent does not get the first value: %v", err)
 	}

@@ -32,7 +32,8 @@ type clusterView struct {
 	Problems []string // the warnings of `hexrd status`
 	Best     client.NodeStatus
 	Dev      bool
-	Err      error         // of what a button asked for
+	Choice   string        // see viewer.choice
+	Err      error         // why the processes of a dev cluster are unknown
 	Backup   time.Duration // how old the newest one is; 0: there is none
 	Probe    *probeChart
 }
@@ -76,43 +77,37 @@ func (s *Server) showCluster(w http.ResponseWriter, r *http.Request) {
 	if s.probe != nil {
 		view.Probe = s.probe.chart()
 	}
-	s.render(w, http.StatusOK, "cluster", "page", view)
+	s.render(w, r, "cluster", view)
 }
 
 func (s *Server) showNodes(w http.ResponseWriter, r *http.Request) {
-	s.render(w, http.StatusOK, "cluster", "nodes", s.cluster(r.Context()))
+	renderPart(w, "cluster", "nodes", s.cluster(r.Context()))
 }
 
+func fromCluster(form) string { return "cluster" }
+
 // actOnNode kills or starts a node of the dev cluster.
-func (s *Server) actOnNode(w http.ResponseWriter, r *http.Request) {
-	var err error
-	switch id := r.PathValue("id"); r.PathValue("act") {
+func (s *Server) actOnNode(ctx context.Context, f form) (page, done string, err error) {
+	id, event := f.Get("node"), " killed"
+	switch f.name {
 	case "kill":
-		s.probe.note(id + " killed")
-		_, err = s.cfg.Dev.Signal(r.Context(), id, "KILL")
+		_, err = s.cfg.Dev.Signal(ctx, id, "KILL")
 	case "start":
-		s.probe.note(id + " started")
-		_, err = s.cfg.Dev.StartNode(context.WithoutCancel(r.Context()), id) // also if the browser goes to another page meanwhile
+		event = " started"
+		_, err = s.cfg.Dev.StartNode(context.WithoutCancel(ctx), id) // a start can take longer than a call
 	default:
-		http.NotFound(w, r)
-		return
+		err = errNoForm
 	}
-	switch withoutScripts := r.Header.Get("HX-Request") == ""; {
-	case withoutScripts && err != nil:
-		s.fail(w, http.StatusConflict, err)
-	case withoutScripts:
-		s.goTo(w, "cluster")
-	default:
-		view := s.cluster(r.Context())
-		view.Err = err
-		s.render(w, http.StatusOK, "cluster", "nodes", view)
+	if err == nil {
+		s.probe.note(id + event)
 	}
+	return fromCluster(f), "", err
 }
 
 // cluster asks every node at once. It needs no quorum, and everybody may.
 func (s *Server) cluster(ctx context.Context) *clusterView {
 	v := s.current()
-	view := &clusterView{Dev: s.cfg.Dev != nil}
+	view := &clusterView{Dev: s.cfg.Dev != nil, Choice: v.choice}
 	addrs := slices.Sorted(slices.Values(v.refresh(ctx).GetNodes()))
 	view.Nodes = make([]nodeView, len(addrs))
 	var asked sync.WaitGroup

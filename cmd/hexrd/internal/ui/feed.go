@@ -123,20 +123,19 @@ func (f *feed) lacks(since time.Time) bool {
 
 // filter selects accesses.
 type filter struct {
-	Agent, Path string // parts of them
-	Outcome     string // granted, refused, or empty for both
-	Last        string // how far back, as hexrv1.ParseDuration reads it
-	Live        bool
-	Own         bool   // include the console's own calls
-	Project     string // TENANT/AGENT of the console's project, if it has one
-	All         bool   // include other projects
+	Search  string // words that a row must show
+	Outcome string // granted, refused, or empty for both
+	Last    string // how far back, as hexrv1.ParseDuration reads it
+	Live    bool
+	Own     bool   // include the console's own calls
+	Project string // TENANT/AGENT of the console's project, if it has one
+	All     bool   // include other projects
 
 	agents []string // of Project
 }
 
 func (f filter) matches(r *hexrv1.AuditRow) bool {
-	return strings.Contains(r.GetCaller()+" "+r.GetTakenFor(), f.Agent) && strings.Contains(r.GetPath(), f.Path) &&
-		(f.Outcome == "" || (f.Outcome == "refused") == r.Refused())
+	return (f.Outcome == "" || (f.Outcome == "refused") == r.Refused()) && (f.Search == "" || accessOf(r).has(strings.Fields(strings.ToLower(f.Search))))
 }
 
 func (f filter) inProject(r *hexrv1.AuditRow) bool {

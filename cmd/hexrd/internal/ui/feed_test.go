@@ -23,7 +23,7 @@ func TestOlderAccessesAreMissed(t *testing.T) {
 		}
 	}
 	for last, cut := range map[string]bool{"30d": true, "1h": false} {
-		if got := v.accesses(filter{Agent: "nobody", Last: last}); got.Cut != cut {
+		if got := v.accesses(filter{Search: "nobody", Last: last}); got.Cut != cut {
 			t.Errorf("of the last %s it says that it lacks accesses: %t", last, got.Cut)
 		}
 	}

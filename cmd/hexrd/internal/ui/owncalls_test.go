@@ -23,14 +23,14 @@ func TestOnlyOwnBrowsingIsHidden(t *testing.T) {
 
 	shown := func(f filter) (operations []string) {
 		for _, r := range s.viewer.accesses(f).Rows {
-			operations = append(operations, r.GetOperation())
+			operations = append(operations, r.Operation)
 		}
 		return operations
 	}
 	testcluster.Until(t, "the agent's list and the console's tail", func() bool {
-		return len(shown(filter{Agent: "bot"})) == 1 && slices.Contains(shown(filter{Agent: "zoe", Own: true}), "audit.tail")
+		return len(shown(filter{Search: "bot"})) == 1 && slices.Contains(shown(filter{Search: "zoe", Own: true}), "audit.tail")
 	})
-	if got := shown(filter{Agent: "zoe"}); !slices.Equal(got, []string{"delete", "list"}) {
+	if got := shown(filter{Search: "zoe"}); !slices.Equal(got, []string{"delete", "list"}) {
 		t.Errorf("Activity shows %q of the viewer", got)
 	}
 }

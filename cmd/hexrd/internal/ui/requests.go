@@ -1,38 +1,33 @@
 package ui
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // requestsView is what agents asked for: to a provisioner all of its tenant, to an agent its own.
 type requestsView struct {
 	Open, Answered []*hexrv1.SecretRequest // the oldest first, and the newest first
-	Presets        []presets.Service
-	Done           string // what the viewer just did
 	Err            error
 }
 
 func (s *Server) showRequests(w http.ResponseWriter, r *http.Request) {
-	view := s.current().onSecrets().requests(r.Context())
-	view.Done = done[r.FormValue("done")]
-	s.render(w, http.StatusOK, "requests", "page", view)
+	s.render(w, r, "requests", s.current().onSecrets().requests(r.Context()))
 }
 
 // countRequests is the number beside the menu's word. Each page asks for it once, after it is there: so no page waits for it.
 func (s *Server) countRequests(w http.ResponseWriter, r *http.Request) {
-	s.render(w, http.StatusOK, "requests", "count", len(s.current().onSecrets().requests(r.Context()).Open))
+	renderPart(w, "requests", "count", len(s.current().onSecrets().requests(r.Context()).Open))
 }
 
 func (v *viewer) requests(ctx context.Context) requestsView {
-	view := requestsView{Presets: presets.Public}
+	var view requestsView
 	if !mayWrite(v.class()) {
 		return view
 	}
@@ -50,36 +45,64 @@ func (v *viewer) requests(ctx context.Context) requestsView {
 	return view
 }
 
-// changeRequest makes, approves or denies a request.
-func changeRequest(ctx context.Context, v *viewer, change string, form url.Values) (page string, err error) {
-	id, _ := strconv.ParseUint(form.Get("id"), 10, 64)
-	request := &hexrv1.SecretRequest{Id: id, Path: form.Get("path"), Scope: form.Get("scope")}
-	switch change {
-	case "ask":
-		if request, err = v.client.RequestSecret(ctx, request.GetPath(), form.Get("reason")); request.GetState() != hexrv1.SecretRequest_OPEN {
-			change = "answered"
+// askers names who asked, such as "acme/crew/writer, ann@acme.com as acme/crew/main".
+func askers(q *hexrv1.SecretRequest) string {
+	agent := readers(q.GetScope())
+	var all []string
+	for _, a := range q.GetAskers() {
+		name := agent + "/" + a.GetRole()
+		if a.GetPerson() != "" {
+			name = hexrv1.Printable(a.GetPerson()) + " as " + name
 		}
-	case "approve":
-		err = v.approve(ctx, request, form)
-	case "deny":
-		_, err = v.client.DenyRequest(ctx, request, form.Get("reason"))
-	default:
-		err = errNoChange
+		all = append(all, name)
 	}
-	return "requests?" + url.Values{"done": {change}}.Encode(), err
+	return cmp.Or(strings.Join(all, ", "), "a role of "+agent) // the cluster records none below feature level 4
 }
 
-func (v *viewer) approve(ctx context.Context, request *hexrv1.SecretRequest, form url.Values) error {
-	value, err := valueOf(form)
+func fromRequests(form) string { return "requests" }
+
+// changeRequest makes, approves or denies a request.
+func (s *Server) changeRequest(ctx context.Context, f form) (page, done string, err error) {
+	c := s.current().onSecrets().client
+	id, _ := strconv.ParseUint(f.Get("request"), 10, 64)
+	request := &hexrv1.SecretRequest{Id: id, Path: f.Get("path"), Scope: f.Get("scope")}
+	reason, err := reasonOf(f)
+	switch {
+	case err != nil:
+	case f.name == "ask":
+		done, err = makeRequest(ctx, c, f, reason)
+	case f.name == "approve":
+		done, err = s.approve(ctx, request, f)
+	case f.name == "deny":
+		done = "Denied. The agent can see your answer."
+		_, err = c.DenyRequest(ctx, request, reason)
+	default:
+		err = errNoForm
+	}
+	return fromRequests(f), done, err
+}
+
+func makeRequest(ctx context.Context, c *client.Client, f form, reason string) (done string, _ error) {
+	path, err := pathOf(f)
 	if err != nil {
-		return err
+		return "", err
 	}
-	o := client.PutOptions{Binding: bindingOf(form)}
-	if after := form.Get("expires"); after != "" {
-		if o.ExpiresIn, err = hexrv1.ParseLifetime(after); err != nil {
-			return fmt.Errorf("%w: expiry: %w", client.ErrInvalid, err)
-		}
+	switch request, err := c.RequestSecret(ctx, path, reason); {
+	case err != nil:
+		return "", err
+	case request.GetState() != hexrv1.SecretRequest_OPEN:
+		return "That request was already answered; see below. To ask again, give another reason.", nil
+	case request.GetReason() != reason:
+		return "This agent has already asked for that secret, so the provisioners see the earlier reason.", nil
 	}
-	_, err = v.client.ApproveRequest(ctx, request, value, o)
-	return err
+	return "Request sent to your tenant's provisioners.", nil
+}
+
+func (s *Server) approve(ctx context.Context, request *hexrv1.SecretRequest, f form) (done string, _ error) {
+	lifetime, err := lifetimeOf(f)
+	if err != nil {
+		return "", err
+	}
+	stored, err := s.create(ctx, request.GetPath(), f, client.PutOptions{Scope: request.GetScope(), Request: request.GetId(), ExpiresIn: lifetime})
+	return "Approved. " + usedBy(&hexrv1.SecretInfo{Binding: stored.GetBinding()}) + ".", err
 }

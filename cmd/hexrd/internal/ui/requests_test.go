@@ -3,8 +3,6 @@ package ui
 import (
 	"errors"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -32,45 +30,29 @@ func TestRequestIsAnswered(t *testing.T) {
 		}
 	}
 	sees(provisioner, "requests", "No open requests.")
-	if status, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {"<script>alert(1)</script>\x1b\u202e"}}); status != http.StatusOK || !strings.Contains(body, "Request sent") {
-		t.Fatalf("the agent can't ask: %d\n%s", status, body)
-	}
-	sees(agent, "live/requests", ">1<")
-	sees(provisioner, "live/requests", ">1<")
-	sees(provisioner, "requests", "acme/bot asks for crm/key", `&lt;script&gt;alert(1)&lt;/script&gt;\u001b\u202e`)
+	const reason = "<script>alert(1)</script>\x1b\u202e"
+	agent.submit("requests", "requests/ask", "Path: not a valid path", "path", "crm key", "reason", reason)
+	agent.submit("requests", "requests/ask", "Reason: shorten it", "path", "crm/key", "reason", strings.Repeat("ü", 201))
+	agent.submit("requests", "requests/ask", "Request sent", "path", "crm/key", "reason", reason)
+	pageOf("/agent/acme/bot/writer").submit("requests", "requests/ask", "has already asked", "path", "crm/key", "reason", "mine")
+	sees(agent, "live/count", ">1<")
+	sees(provisioner, "live/count", ">1<")
+	sees(provisioner, "requests", "acme/bot/main, acme/bot/writer", "All roles of acme/bot", `&lt;script&gt;alert(1)&lt;/script&gt;\u001b\u202e`)
 
-	asked, err := bot.Requests(t.Context())
-	if err != nil || len(asked) != 1 {
-		t.Fatalf("%v, %v", asked, err)
+	deny := provisioner.form("requests", "requests/deny")
+	for _, step := range [][2]string{{"soon", "Expires after: "}, {"0s", "Expires after: "}, {"1h", "Approved. Agents read it."}} {
+		provisioner.submit("requests", "requests/approve", step[1], "value", secretValue, "expires", step[0])
 	}
-	form := url.Values{
-		"id": {strconv.FormatUint(asked[0].GetId(), 10)}, "path": {"crm/key"}, "scope": {asked[0].GetScope()}, "value": {secretValue}, "expires": {"soon"},
-	}
-	if status, body := provisioner.post("requests/approve", form); status != http.StatusBadRequest || !strings.Contains(body, "expiry: ") {
-		t.Errorf("a time that is none answers %d:\n%s", status, body)
-	}
-	form.Set("expires", "0s")
-	if status, _ := provisioner.post("requests/approve", form); status != http.StatusBadRequest {
-		t.Errorf("no time at all is taken for no end: %d", status)
-	}
-	form.Set("expires", "1h")
-	if status, body := provisioner.post("requests/approve", form); status != http.StatusOK || !strings.Contains(body, "Approved.") {
-		t.Errorf("approve answers %d:\n%s", status, body)
-	}
-	if status, _ := provisioner.post("requests/deny", form); status != http.StatusConflict {
-		t.Errorf("a second answer is taken with %d", status)
-	}
+	provisioner.send("requests/deny", deny, "REQUEST_NOT_OPEN")
 	if got, err := bot.Get(t.Context(), "crm/key"); err != nil || got.Text() != secretValue {
 		t.Errorf("the agent reads something else: %v", err)
 	}
-	if _, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {asked[0].GetReason()}}); !strings.Contains(body, "was already answered") {
-		t.Errorf("the same request again answers:\n%s", body)
-	}
+	agent.submit("requests", "requests/ask", "was already answered", "path", "crm/key", "reason", reason)
 	sees(agent, "requests", "No open requests.", "approved")
-	sees(provisioner, "secret?"+url.Values{"path": {"crm/key"}, "scope": {asked[0].GetScope()}}.Encode(), "will be destroyed on")
+	sees(provisioner, secretPage("crm/key", botScope), "will be destroyed on")
 }
 
-// TestRenewalKeepsTheBinding: the key that follows an expired, brokered one is readable only if the provisioner says so.
+// TestRenewalKeepsTheBinding: the key that follows an expired, hidden one is readable only if the provisioner says so.
 func TestRenewalKeepsTheBinding(t *testing.T) {
 	t.Parallel()
 	const ann, scope = "/hexr/provisioner/acme/ann", "spiffe://hexr.cloud/agent/acme/bot/*"
@@ -78,8 +60,8 @@ func TestRenewalKeepsTheBinding(t *testing.T) {
 	page := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket(ann, time.Hour)}}))
 	bot := c.Client("/agent/acme/bot/main")
 	stripe, _ := presets.FindPublic("stripe")
-	for choice, readable := range map[string]bool{"before": false, "none": true} {
-		path := choice + "/stripe"
+	for choice, readable := range map[string]bool{"": false, "none": true} {
+		path := "stripe" + choice
 		if _, err := c.Client(ann).Put(t.Context(), path, []byte(secretValue), client.PutOptions{Scope: scope, Binding: stripe.Binding(), ExpiresIn: time.Second}); err != nil {
 			t.Fatal(err)
 		}
@@ -87,17 +69,10 @@ func TestRenewalKeepsTheBinding(t *testing.T) {
 			_, err := bot.Get(t.Context(), path)
 			return errors.Is(err, client.ErrNotFound)
 		})
-		asked, err := bot.RequestSecret(t.Context(), path, "refund")
-		if err != nil {
+		if _, err := bot.RequestSecret(t.Context(), path, "refund"); err != nil {
 			t.Fatal(err)
 		}
-		if _, body := page.get("requests"); strings.Contains(body, " selected") || !strings.Contains(body, `<option value="`+choice+`">`) {
-			t.Errorf("the page does not leave the choice to the provisioner:\n%s", body)
-		}
-		form := url.Values{"id": {strconv.FormatUint(asked.GetId(), 10)}, "path": {path}, "scope": {scope}, "value": {secretValue}, "broker": {choice}}
-		if status, body := page.post("requests/approve", form); status != http.StatusOK {
-			t.Fatalf("approve answers %d:\n%s", status, body)
-		}
+		page.submit("requests", "requests/approve", "Approved.", "value", secretValue, "broker", choice)
 		if _, err := bot.Get(t.Context(), path); (err == nil) != readable || !readable && !strings.Contains(err.Error(), "BROKERED") {
 			t.Errorf("after the choice %q a get ends with %v", choice, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/envfiles"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/quiet"
@@ -31,8 +32,10 @@ type Config struct {
 	Dev *dev.Control
 	// Project is the agent of Dev, as TENANT/AGENT, whose secrets the console opens on. Optional.
 	Project string
-	// ProjectAgents are the agents whose accesses count as the project's, besides Project.
+	// ProjectAgents are Project, and the agents of that project's other environments.
 	ProjectAgents []string
+	// Files reads the rewritten files of an agent of Dev. Its result is never nil. Without Dev, leave it nil.
+	Files func(agent string) (*envfiles.Files, error)
 
 	Port uint16        // on loopback; 0: any
 	Idle time.Duration // after which it ends; 0: 15 min
@@ -48,6 +51,8 @@ type Server struct {
 	served chan error
 	probe  *probe // nil: not a dev cluster
 	scopes scopeIndex
+	forms  forms
+	home   *viewer // with which the console started
 
 	mu     sync.Mutex
 	viewer *viewer
@@ -64,6 +69,7 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 	if s.viewer, err = newViewer(ctx, cfg.Client, cfg.Dev != nil, cfg.Recorder); err != nil {
 		return nil, err
 	}
+	s.home = s.viewer
 	if cfg.Provisioner != nil {
 		if s.viewer.provisioner, err = newViewer(ctx, *cfg.Provisioner, false, cfg.Recorder); err != nil {
 			return nil, errors.Join(err, s.viewer.close())
@@ -132,7 +138,7 @@ func (s *Server) endPage() (err error) {
 	if s.probe != nil {
 		err = s.probe.close()
 	}
-	return errors.Join(err, s.current().close())
+	return errors.Join(err, s.switchTo(s.home), s.home.close())
 }
 
 func (s *Server) current() *viewer {
@@ -161,15 +167,17 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /activity/{index}/proof", s.proveAccess)
 	mux.HandleFunc("GET /secrets", s.showSecrets)
 	mux.HandleFunc("GET /secret", s.showSecret)
-	mux.HandleFunc("POST /secret/{change}", s.change(changeSecret))
+	mux.HandleFunc("POST /secret/put", s.submit(action{fromSecrets, s.newSecret}))
+	mux.HandleFunc("POST /secret/{change}", s.submit(action{fromSecret, s.changeSecret}))
 	mux.HandleFunc("GET /requests", s.showRequests)
-	mux.HandleFunc("GET /"+livePrefix+"requests", s.countRequests)
-	mux.HandleFunc("POST /requests/{change}", s.change(changeRequest))
+	mux.HandleFunc("GET /"+livePrefix+"requests", s.showRequests)
+	mux.HandleFunc("GET /"+livePrefix+"count", s.countRequests)
+	mux.HandleFunc("POST /requests/{change}", s.submit(action{fromRequests, s.changeRequest}))
 	if s.cfg.Dev != nil {
 		mux.HandleFunc("GET /"+livePrefix+"probe", s.showProbe)
-		mux.HandleFunc("POST /probe", s.switchProbe)
-		mux.HandleFunc("POST /nodes/{id}/{act}", s.actOnNode)
-		mux.HandleFunc("POST /viewer", s.changeViewer)
+		mux.HandleFunc("POST /probe", s.submit(action{fromCluster, s.switchProbe}))
+		mux.HandleFunc("POST /nodes/{act}", s.submit(action{fromCluster, s.actOnNode}))
+		mux.HandleFunc("POST /viewer", s.submit(action{fromMenu, s.changeViewer}))
 	}
 	return mux
 }

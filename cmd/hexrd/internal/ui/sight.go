@@ -20,8 +20,10 @@ type sight struct {
 }
 
 // sightOf answers "Can the agent see it?".
-func sightOf(s *hexrv1.SecretInfo) sight {
-	switch group := visibility.Of(s); group {
+func sightOf(s *hexrv1.SecretInfo) sight { return sightOfGroup(visibility.Of(s)) }
+
+func sightOfGroup(group string) sight {
+	switch group {
 	case visibility.Hidden:
 		return sight{"No, " + group, "unseen", 1}
 	case visibility.Readable:

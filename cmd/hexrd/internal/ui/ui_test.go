@@ -2,10 +2,13 @@ package ui
 
 import (
 	"context"
+	"html"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +19,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-const secretValue = "sk-not-for-pages-7291"
+const (
+	secretValue = "sk-not-for-pages-7291"
+	botScope    = "spiffe://hexr.cloud/agent/acme/bot/*"
+)
 
 // clients gives clients with the identities of a cluster.
 type clients interface {
@@ -92,6 +98,42 @@ func (v *visitor) post(page string, form url.Values) (int, string) {
 	v.t.Helper()
 	resp, err := v.http.PostForm(v.base+page, form)
 	return v.answer(resp, err)
+}
+
+var hiddenField = regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)">`)
+
+// form loads a page, and returns its first form that can send to action. The other fields are pairs of a name and a value.
+func (v *visitor) form(page, action string, fields ...string) url.Values {
+	v.t.Helper()
+	_, body := v.get(page)
+	for _, text := range strings.Split(body, "<form ") {
+		if text, _, _ = strings.Cut(text, "</form>"); strings.Contains(text, `action="`+action+`"`) {
+			form := url.Values{}
+			for _, field := range hiddenField.FindAllStringSubmatch(text, -1) {
+				form.Set(field[1], html.UnescapeString(field[2]))
+			}
+			for pair := range slices.Chunk(fields, 2) {
+				form.Set(pair[0], pair[1])
+			}
+			return form
+		}
+	}
+	v.t.Fatalf("%s has no form for %s:\n%s", page, action, body)
+	return nil
+}
+
+// send posts a form. The next page must have the text want.
+func (v *visitor) send(action string, form url.Values, want string) {
+	v.t.Helper()
+	if _, body := v.post(action, form); !strings.Contains(html.UnescapeString(body), want) {
+		v.t.Errorf("%s does not answer %q:\n%s", action, want, body)
+	}
+}
+
+// submit fills in a page's form, and sends it.
+func (v *visitor) submit(page, action, want string, fields ...string) {
+	v.t.Helper()
+	v.send(action, v.form(page, action, fields...), want)
 }
 
 func (v *visitor) answer(resp *http.Response, err error) (int, string) {
@@ -170,45 +212,25 @@ func TestSecretIsLookedAfter(t *testing.T) {
 	c := testcluster.Start(t, 1)
 	s := open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}})
 	v, bot := visit(t, s), c.Client("/agent/acme/bot/main")
-	secret := url.Values{"path": {"crm/key"}, "scope": {"spiffe://hexr.cloud/agent/acme/bot/*"}}
-	with := func(name, value string) url.Values {
-		form := url.Values{name: {value}, "agent": {"bot"}}
-		for k, v := range secret {
-			form[k] = v
-		}
-		return form
-	}
-	rollback := with("version", "2")
-	rollback.Set("current", "3")
-	reads := func(want string) {
-		t.Helper()
-		got, err := bot.Get(t.Context(), "crm/key")
-		if want == "" && err == nil || want != "" && (err != nil || got.Text() != want) {
-			t.Errorf("the agent reads something else: %v", err)
-		}
-	}
+	page, pem := secretPage("crm/key", botScope), "-----BEGIN-----\n"+secretValue+"\n"
 	for _, step := range []struct {
-		change string
-		form   url.Values
-		status int
-		says   string
-		reads  string
+		page, change, says, reads string
+		fields                    []string
 	}{
-		{"put", with("value", "-----BEGIN-----\r\n"+secretValue+"\r\n"), http.StatusOK, "Stored.", "-----BEGIN-----\n" + secretValue + "\n"},
-		{"put", with("value", "another"), http.StatusConflict, "Request failed", "-----BEGIN-----\n" + secretValue + "\n"},
-		{"rotate", with("value", ""), http.StatusBadRequest, "the value is empty", "-----BEGIN-----\n" + secretValue + "\n"},
-		{"rotate", with("value", "second\r\n"), http.StatusOK, "Rotated.", "second"},
-		{"delete", secret, http.StatusOK, "Deleted.", ""},
-		{"undelete", secret, http.StatusOK, "Restored.", "second"},
-		{"rotate", with("value", "wrong"), http.StatusOK, `name="version"><option value="2">`, "wrong"},
-		{"rollback", with("version", "two"), http.StatusBadRequest, "choose a version", "wrong"},
-		{"rollback", rollback, http.StatusOK, "Rolled back.", "second"},
-		{"rollback", rollback, http.StatusConflict, "Request failed", "second"}, // from a stale page
+		{"secrets", "put", "Stored. Agents read it.", pem, []string{"path", " crm/key", "agent", "bot", "value", strings.ReplaceAll(pem, "\n", "\r\n")}},
+		{"secrets", "put", "Path: a secret with this path already exists", pem, []string{"path", "crm/key", "agent", "bot", "value", "another"}},
+		{page, "rotate", "Value: it is empty", pem, nil},
+		{page, "rotate", "Rotated.", "second", []string{"value", "second\r\n"}},
+		{page, "delete", "Deleted.", "", nil},
+		{page, "undelete", "Restored.", "second", nil},
+		{page, "rotate", `name="version"><option value="2">`, "wrong", []string{"value", "wrong"}},
+		{page, "rollback", "Earlier version: choose one", "wrong", []string{"version", "two"}},
+		{page, "rollback", "Rolled back.", "second", []string{"version", "2"}},
 	} {
-		if status, body := v.post("secret/"+step.change, step.form); status != step.status || !strings.Contains(body, step.says) {
-			t.Errorf("%s answers %d:\n%s", step.change, status, body)
+		v.submit(step.page, "secret/"+step.change, step.says, step.fields...)
+		if got, err := bot.Get(t.Context(), "crm/key"); (err != nil) != (step.reads == "") || err == nil && got.Text() != step.reads {
+			t.Errorf("after %q, the agent reads something else: %v", step.says, err)
 		}
-		reads(step.reads)
 	}
 }
 

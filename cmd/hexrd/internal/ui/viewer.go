@@ -23,6 +23,7 @@ type viewer struct {
 	names    sync.Map // of nodes, by address
 	// provisioner lets the viewer of a project or a context change secrets without switching identity. Elsewhere it is nil.
 	provisioner *viewer
+	choice      string // the identity as it was chosen in the menu; empty: the console started with it
 
 	mu  sync.Mutex
 	who *hexrv1.WhoAmIResponse // as a node said last

@@ -12,7 +12,8 @@ var (
 	notInSegment   = regexp.MustCompile(`[^\w.-]+|^\.\.?$`)
 )
 
-func isPath(path string) bool {
+// IsPath reports whether a cluster accepts a secret's path. ErrPath says what it accepts.
+func IsPath(path string) bool {
 	return len(path) <= maxPath && pathCharacters.MatchString(path) && fs.ValidPath(path) && path != "."
 }
 
@@ -28,12 +29,12 @@ func mapName(name string) string {
 // place gives an entry its path in the cluster.
 func (e *Entry) place(cfg Config) {
 	name := e.Path
-	if e.Path = cfg.Prefix + name; isPath(e.Path) || e.Skipped != "" || e.Err != nil {
+	if e.Path = cfg.Prefix + name; IsPath(e.Path) || e.Skipped != "" || e.Err != nil {
 		return
 	}
-	if mapped := cfg.Prefix + mapName(name); isPath(mapped) && cfg.MapNames {
+	if mapped := cfg.Prefix + mapName(name); IsPath(mapped) && cfg.MapNames {
 		e.Path, e.MappedFrom = mapped, name
-	} else if isPath(mapped) {
+	} else if IsPath(mapped) {
 		e.Err = fmt.Errorf("%w. With --map-names it becomes %s", ErrPath, mapped)
 	}
 }

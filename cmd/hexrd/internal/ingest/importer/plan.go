@@ -84,7 +84,7 @@ func NewPlan(source []Entry, cfg Config) *Plan {
 
 func (e *Entry) validate() error {
 	switch unresolved := e.unresolved(); {
-	case !isPath(e.Path):
+	case !IsPath(e.Path):
 		return ErrPath
 	case len(e.Value) > maxValue:
 		return errTooLarge
