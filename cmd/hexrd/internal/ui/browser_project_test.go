@@ -18,7 +18,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -147,7 +146,7 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.seeRow("TAVILY_API_KEY", "deleted")
 	b.see(`tbody/tr[1][th="DATABASE_URL"]`, "Yes, secret but readable")
 	b.see(`tbody/tr[2][th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
-	b.seeRow("LOG_LEVEL", "Yes, "+visibility.Setting)
+	b.seeRow("LOG_LEVEL", "Yes, it is a setting")
 	b.see(`tr[th="SEARCH_KEY"]`, "Not an HTTP key: too short")
 	b.see("summary", "You are /hexr/provisioner/dev/dev")
 	b.click("a", "TAVILY_API_KEY")

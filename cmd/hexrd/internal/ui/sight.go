@@ -29,7 +29,7 @@ func sightOfGroup(group string) sight {
 	case visibility.Readable:
 		return sight{"Yes, " + group, "seen", 0}
 	case visibility.Setting:
-		return sight{"Yes, " + group, "muted", 2}
+		return sight{"Yes, it is a setting", "muted", 2}
 	default:
 		return sight{group, "muted", 3}
 	}
