@@ -8,7 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testpace"
 )
 
-// attacks has a test for each row of the table in docs/broker-defenses.md.
+// attacks has a test for each row of "Attacks on the broker" in test/attacks/README.md.
 var attacks = map[string]func(*testing.T, *stage){
 	"host":         attackHost,
 	"other-host":   attackOtherHost,
@@ -57,10 +57,10 @@ func TestAttacksOverTLS(t *testing.T) {
 }
 
 func playAttacks(t *testing.T, s *stage) {
-	page := readPage(t, "broker-defenses.md")
+	page := readPage(t, "../test/attacks/README.md")
 	for name, attack := range attacks {
 		if !strings.Contains(page, "| `"+name+"` |") {
-			t.Errorf("docs/broker-defenses.md has no row %s", name)
+			t.Errorf("test/attacks/README.md has no row %s", name)
 		}
 		t.Run(name, func(t *testing.T) {
 			s.services.take()

@@ -27,7 +27,7 @@ import (
 )
 
 // row is a class of known vulnerability: what is tried, and what answers.
-// docs/attacks.md is the same table, without the names.
+// README.md has the same table, without the names.
 type row struct {
 	name, tried, answers string
 	run                  func(*attack)
@@ -128,10 +128,10 @@ func quiet(t *testing.T, what, text string) {
 	}
 }
 
-// TestAttackTable: docs/attacks.md has the rows that run, and no others.
+// TestAttackTable: README.md has the rows that run, and no others.
 func TestAttackTable(t *testing.T) {
 	t.Parallel()
-	data, err := os.ReadFile("../../docs/attacks.md")
+	data, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,9 +145,9 @@ func TestAttackTable(t *testing.T) {
 			want += fmt.Sprintf("| %s | %s |\n", r.tried, r.answers)
 		}
 	}
-	_, table, _ := strings.Cut(string(data), "|---|---|\n")
+	_, table, _ := strings.Cut(string(data), "| attack | result |\n|---|---|\n")
 	if got, _, _ := strings.Cut(table, "\n\n"); strings.TrimSpace(got) != strings.TrimSpace(want) {
-		t.Errorf("docs/attacks.md is not the suite's table, which is:\n%s", want)
+		t.Errorf("README.md does not have the suite's table, which is:\n%s", want)
 	}
 }
 

@@ -29,7 +29,7 @@ var nameAttacks = []row{
 var tenantAttacks = []row{
 	{"tenant-prefix", "Tenants or agents whose names share a prefix, such as `acme` and `acme-corp`",
 		"404; blocking one does not affect the other", (*attack).tenantPrefix},
-	{"scope-of-others", "Every operation in another agent's, process's or tenant's scope",
+	{"scope-of-others", "Every operation in another agent's, role's or tenant's scope",
 		"403 or 400, whether or not the secret exists", (*attack).scopes},
 	{"not-found-or-denied", "Comparing responses for another tenant's secret and for a missing one",
 		"Identical bytes and indistinguishable timing", (*attack).sameAnswer},
