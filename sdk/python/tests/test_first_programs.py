@@ -17,7 +17,8 @@ NEW_KEY = KEY.replace("Zq8", "New")
 # What the page's excerpts leave to the reader.
 PRELUDE = "from hexr import vault\n"
 # A watch never returns, and a call with three dots is only an outline. The rotations need a service, and have their own tests.
-NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|\bapply=")
+# test_tutorial.py runs crew.py.
+NOT_RUNNABLE = re.compile(r"vault\.watch\(|\.\.\.\)|\bapply=|^# crew\.py")
 
 FIRST_PROGRAM = blocks("docs/python.md")[0][1]
 

@@ -2,12 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import re
+from collections.abc import Iterator
 from pathlib import Path
 
 from .conftest import REPOSITORY
 
 DOCS = REPOSITORY / "docs"
+NOT_OURS = {"bin", "build", "dist", "jepsen-out", "node_modules", "site-packages"}
+
+
+def pages() -> Iterator[Path]:
+    """Every Markdown file of the project, without those of build output and installed packages."""
+    for directory, subdirectories, files in os.walk(REPOSITORY):
+        subdirectories[:] = [name for name in subdirectories if not name.startswith(".") and name not in NOT_OURS]
+        yield from (Path(directory, name) for name in files if name.endswith(".md"))
 
 
 def prose(page: Path) -> str:
@@ -37,16 +47,4 @@ def test_the_index_names_every_page() -> None:
 
 
 def test_no_link_is_broken() -> None:
-    beside_code = [
-        "broker/DESIGN.md",
-        "client/DESIGN.md",
-        "cmd/hexrd/internal/ingest/DESIGN.md",
-        "cmd/hexrd/internal/run/DESIGN.md",
-        "deploy/README.md",
-        "jepsen/AVAILABILITY.md",
-        "test/README.md",
-        "test/bench/RESULTS.md",
-        "test/attacks/README.md",
-    ]
-    pages = [*REPOSITORY.glob("*.md"), *DOCS.rglob("*.md"), *(REPOSITORY / name for name in beside_code)]
-    assert [f"{page.name}: {link}" for page in pages for link in links(page) if not resolves(page, link)] == []
+    assert [f"{page}: {link}" for page in pages() for link in links(page) if not resolves(page, link)] == []

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from .conftest import REPOSITORY
 from .laptop import open_laptop
-from .test_tutorial import KEY, blocks, pattern, section
+from .test_tutorial import KEY, pattern, section, steps
 
 # release_readme.py types these, and looks for the patterns in what they print.
 TYPED = {
@@ -24,6 +24,8 @@ TYPED = {
 # release_readme.py also runs this command, and those under this heading.
 VENV = "python3 -m venv ~/.venvs/hexrd && . ~/.venvs/hexrd/bin/activate"
 CLUSTER = "Grow a cluster"
+# The commands under this heading come from docs/team.md, which `make test-team` follows.
+TEAM = "Work as a team"
 SDK_README = "sdk/python/README.md"
 SDK_TYPED = {
     "pip install './sdk/python[openai]'": r"Successfully installed .*hexr-.* openai-",
@@ -47,19 +49,21 @@ def commands_in(page: str, heading: str = "") -> list[str]:
 
 
 def test_no_command_is_untested() -> None:
-    cluster = set(commands_in("README.md", CLUSTER))
-    assert set(commands_in("README.md")) - cluster - ELSEWHERE == {VENV, *TYPED}
+    cluster, team = (set(commands_in("README.md", heading)) for heading in (CLUSTER, TEAM))
+    assert set(commands_in("README.md")) - cluster - team - ELSEWHERE == {VENV, *TYPED}
+    assert team <= set(re.findall(r"(?m)^\$ (.*)", section("docs/team.md")))
     assert commands_in(SDK_README) == [VENV, *SDK_TYPED]
 
 
 def test_the_opening_run(tmp_path: Path) -> None:
-    ((_, session),) = blocks("README.md", "hexrd")
+    (_, program), *session = steps("README.md", "hexrd")
     (shop := tmp_path / "shop").mkdir()
     (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\n")
+    (shop / "agent.py").write_text(program)
     said = ""
 
     with open_laptop(tmp_path) as laptop:
-        for command, shown in re.findall(r"(?m)^\$ (.*)\n(.*)", session):
+        for command, shown in session:
             done = laptop.sh(f"cd shop; {command}")
             assert re.search(pattern(shown), done.stdout), f"{command}\n{done.stdout}"
             said += done.stdout + done.stderr

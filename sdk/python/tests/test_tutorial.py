@@ -60,8 +60,8 @@ def test_tutorial(laptop: Laptop) -> None:
         assert re.search(pattern(shown), printed), f"{command}\n{printed}"
     assert [key for key, _ in laptop.received] == [KEY, KEY]
     assert KEY not in done.stdout + done.stderr
-    (only_line,) = laptop.sh("cd crew && hexrd list >/dev/null 2>&1 && hexrd run -- true crew.py").stderr.splitlines()
-    assert only_line.startswith("hexrd: running as agent acme/crew/researcher,")
+    (only_line,) = laptop.sh("cd crew && hexrd list >/dev/null 2>&1 && hexrd run -- true agent.py").stderr.splitlines()
+    assert only_line.startswith("hexrd: running as agent dev/crew/researcher,")
     assert "/crew/main" not in laptop.sh("cd crew && hexrd audit query --outcome denied").stdout
 
 
@@ -75,7 +75,7 @@ def follow(page: str, laptop: Laptop, heading: str = "") -> None:
 
 
 @pytest.mark.parametrize(
-    ("page", "heading"), [("README.md", "Write an agent"), pytest.param("docs/roles.md", "", marks=pytest.mark.long)]
+    ("page", "heading"), [("README.md", "Write an agent"), pytest.param("docs/python.md", "Roles", marks=pytest.mark.long)]
 )
 def test_a_program_with_roles(page: str, heading: str, laptop: Laptop) -> None:
     follow(page, laptop, heading)
