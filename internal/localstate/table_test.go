@@ -30,15 +30,15 @@ func TestTableKeepsItsPromises(t *testing.T) {
 	}
 }
 
-func TestManualHasTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../docs/leaving.md")
+func TestDesignHasTheTable(t *testing.T) {
+	page, err := os.ReadFile("../../cmd/hexrd/internal/run/DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, k := range []Kind{Projects, Receipts, Quarantine, Fronts, Sandboxes, Originals} {
 		row := fmt.Sprintf("%s`"+`\|[^|]+\|%s\|%s\|%s\|%s\|\n`, k.Name, k.Fresh, k.Backup, k.Restore, k.Forget)
 		if !regexp.MustCompile(row).MatchString(strings.ReplaceAll(string(page), " ", "")) {
-			t.Errorf("docs/leaving.md has no row like %s", row)
+			t.Errorf("cmd/hexrd/internal/run/DESIGN.md has no row like %s", row)
 		}
 	}
 }
