@@ -60,9 +60,9 @@ def test_tutorial(laptop: Laptop) -> None:
         assert re.search(pattern(shown), printed), f"{command}\n{printed}"
     assert [key for key, _ in laptop.received] == [KEY, KEY]
     assert KEY not in done.stdout + done.stderr
-    (only_line,) = laptop.sh("cd crew && hexrd list >/dev/null 2>&1 && hexrd run -- true agent.py").stderr.splitlines()
-    assert only_line.startswith("hexrd: running as agent dev/crew/researcher,")
-    assert "/crew/main" not in laptop.sh("cd crew && hexrd audit query --outcome denied").stdout
+    (only_line,) = laptop.sh("cd newsroom && hexrd list >/dev/null 2>&1 && hexrd run -- true agent.py").stderr.splitlines()
+    assert only_line.startswith("hexrd: running as agent dev/newsroom/researcher,")
+    assert "/newsroom/main" not in laptop.sh("cd newsroom && hexrd audit query --outcome denied").stdout
 
 
 def follow(page: str, laptop: Laptop, heading: str = "") -> None:
