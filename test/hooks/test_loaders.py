@@ -1,4 +1,4 @@
-"""Children whose main script needs a `require` loader. docs/hooks.md says which of them start."""
+"""Children whose main script needs a `require` loader. docs/networks.md says which of them start."""
 
 import pytest
 from shell import Shell
