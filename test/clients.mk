@@ -1,7 +1,7 @@
 CLIENTS := $(TOOLS)/clients
 
 .PHONY: test-clients
-test-clients: build $(CLIENTS)/installed ## Run git, services' client libraries and docs/typescript.md through the broker
+test-clients: build $(CLIENTS)/installed ## Run git, services' client libraries and the TypeScript recipes through the broker
 	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_CLIENTS=$(CLIENTS) $(GO_SUITE) -tags clients -exec "$(ISOLATED)" ./test/clients -run TestClients
 
 $(CLIENTS)/installed: test/clients/testdata/package.json test/clients/testdata/requirements.txt $(NODE)/installed

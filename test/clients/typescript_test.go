@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// testTypeScript runs each example of docs/typescript.md with the command in its first line.
+// testTypeScript runs each TypeScript example of docs/recipes.md with the command in its first line.
 func (p *project) testTypeScript(t *testing.T) {
-	page, err := os.ReadFile("../../docs/typescript.md")
+	page, err := os.ReadFile("../../docs/recipes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -151,8 +151,8 @@ def test_untrusted_code(become: Callable[..., str], agent: str) -> None:
     assert run(steal) == "PermissionError\nPermissionError\n"
 
 
-def test_the_page_shows_the_programs() -> None:
-    blocks = re.findall(
-        r"^```python\n(.*?)^```$", (REPOSITORY / "docs" / "recipes.md").read_text(), re.DOTALL | re.MULTILINE
-    )
-    assert sorted(blocks) == sorted(path.read_text() for path in RECIPES.glob("*.py"))
+def test_the_page_shows_or_links_each_program() -> None:
+    page = (REPOSITORY / "docs" / "recipes.md").read_text()
+    shown = re.findall(r"^```python\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
+    linked = [(RECIPES / name).read_text() for name in re.findall(r"/recipes/(\w+\.py)\)", page)]
+    assert sorted(shown + linked) == sorted(path.read_text() for path in RECIPES.glob("*.py"))
