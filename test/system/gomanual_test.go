@@ -31,6 +31,11 @@ func TestGoManual(t *testing.T) {
 	for _, file := range goFileBlock.FindAllStringSubmatch(string(page), -1) {
 		m.write(file[2], []byte(file[1]))
 	}
+	replaceTest, err := os.ReadFile("testdata/replace_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.write("replace_test.go", replaceTest)
 	production := m.joinCluster()
 
 	// Tidying also looks for the modules that the dependencies' own tests import. A build of hexrd has not downloaded those.
