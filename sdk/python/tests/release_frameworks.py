@@ -153,7 +153,8 @@ def test_each_mcp_server_gets_its_own_token(laptop: Laptop, under_hexrd: bool) -
         (laptop.home / name).write_text(content)
     laptop.sh("chmod +x bin/claude bin/*-server\n" + commands("mcp.md", "tokens.env") + "hexrd dev stop")
 
-    told = laptop.sh(commands("mcp.md", "cd shop") if under_hexrd else "claude").stdout
+    start_once = commands("mcp.md", "cd shop").replace(".env -- claude", ".env -- true")
+    told = laptop.sh(start_once if under_hexrd else "claude").stdout
 
     github, orders = map(json.loads, told.splitlines())
     assert "DATABASE_URL" not in github
