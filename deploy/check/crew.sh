@@ -84,7 +84,7 @@ key_users() {
 		--cert "$auditor/svid.pem" --key "$auditor/key.pem" --bundle "$auditor/bundle.pem" | jq -r '.caller | split("/")[-1]' | sort -u | xargs
 }
 
-# Checks the guide's table of identities, and what it says about the default ID.
+# Checks the guide's identities, and what it says about the default ID.
 test_identities() {
 	local pod roles
 	pod=$(crew_pods | tail -n 1) roles=$(echo /agent/acme/crew/{main,researcher,writer})

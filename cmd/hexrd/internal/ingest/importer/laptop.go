@@ -166,7 +166,7 @@ func (r laptopReader) whySkipped(s *hexrv1.SecretInfo) string {
 	case s.GetRole() != nil:
 		return "it is a cloud role, whose provider trusts only the dev cluster (see docs/cloud.md)"
 	case s.GetBinding().GetExchange().GetKind() == hexrv1.Exchange_REFRESH_TOKEN:
-		return "it is an OAuth grant, which two clusters cannot share (see docs/connect.md)"
+		return "it is an OAuth grant, which two clusters cannot share (see docs/oauth.md)"
 	case s.GetBinding() == nil && (!environ.IsName(s.GetPath()) || environ.IsOwn(s.GetPath())):
 		return "it is neither a hidden key nor a variable of the program"
 	}
