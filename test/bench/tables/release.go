@@ -16,7 +16,7 @@ import (
 // releaseGoal is the lowest acceptable ratio of a rate to the last release's.
 const releaseGoal = 0.95
 
-const lastRelease = "bin/releases/bf1200a6/hexrd"
+const lastRelease = "bin/releases/0b1d5b29/hexrd"
 
 func newReleaseCommand() *cobra.Command {
 	var (
