@@ -49,13 +49,21 @@ func TestInABrowserFormsActOnce(t *testing.T) {
 	store(t, bot, "k", "bad", client.PutOptions{})
 	b.leave(`location = "` + page + `"`)
 	b.click("summary", "Roll back")
-	b.do(chromedp.DoubleClick(find("button", "Roll back to this version")))
+	b.leave(`const form = document.querySelector("[action='secret/rollback']");
+		fetch(form.action, {method: "POST", body: new URLSearchParams(new FormData(form)), redirect: "manual"}).then(() => form.submit())`)
 	b.see("p", "Rolled back.")
 	b.leave(`location.reload()`)
 	b.lacks(".notice.good")
 	if got, err := bot.Get(t.Context(), "k"); err != nil || got.Text() != "good" || got.Version != 3 {
-		t.Errorf("after a double click and a reload, the agent gets version %d: %v", got.Version, err)
+		t.Errorf("after a repeated form and a reload, the agent gets version %d: %v", got.Version, err)
 	}
+
+	b.click("summary", "Delete")
+	b.click("button", "Delete k")
+	b.see("button", "Restore")
+	read[bool](b, `addEventListener("click", e => window.ignored = e.defaultPrevented) ?? true`)
+	b.do(chromedp.DoubleClick(find("button", "Restore"))) // it sends only the second click
+	b.until("the second click of a double click to be ignored", `window.ignored === true`)
 }
 
 func TestInABrowserRequestsAndRefusals(t *testing.T) {
