@@ -122,7 +122,7 @@ paths:
                 canary: {type: string, enum: ["", refuse, block], description: "Provisioners only. Makes the secret a canary: `refuse` denies every read, and `block` also blocks the reader."}
                 expires_in: {type: string, description: "Destroy this version after a duration from 1s to 3650d. By default, it never expires."}
                 request: {type: integer, minimum: 0, description: Provisioners only. The ID of the open request that this put approves. The path and scope must match the request.}
-                object: {type: boolean, description: "The value is a JSON object whose fields Vault clients see one by one. A brokered secret cannot be an object."}
+                object: {type: boolean, description: "The value is a JSON object whose fields Vault clients see one by one. A hidden secret cannot be an object."}
                 keep_metadata: {type: boolean, description: "Copy the current version's metadata, instead of giving `metadata`."}
       responses:
         "200":
@@ -301,7 +301,7 @@ paths:
     post:
       operationId: setLimit
       description: >-
-        For provisioners. Caps the uses of a brokered secret, or makes it read-only. Give `requests`, `read_only` or both; the other
+        For provisioners. Caps the uses of a hidden secret, or makes it read-only. Give `requests`, `read_only` or both; the other
         stays as it is.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -915,11 +915,11 @@ paths:
               additionalProperties: false
               required: [id, class]
               properties:
-                id: {type: string, description: "A SPIFFE ID. In a rule for agents, a segment can be *, {tenant}, {agent} or {process}."}
+                id: {type: string, description: "A SPIFFE ID. In a rule for agents, a segment can be *, {tenant}, {agent} or {process}, which stands for the role."}
                 class: {type: string, enum: [agent, provisioner, operator, auditor, broker, scraper, witness, backup]}
                 tenant: {type: string}
                 agent: {type: string}
-                process: {type: string}
+                process: {type: string, description: "The role of the agents. It is main, unless this field or the ID gives one."}
                 name: {type: string}
       responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
     delete:
@@ -1116,7 +1116,7 @@ components:
       additionalProperties: false
       description: >-
         Where brokers can send the value. Agents cannot read a value that has a binding. Only provisioners can set one, together with a value.
-        A put without a binding keeps the current one, and {} stores a plain value.
+        A put without a binding keeps the current one, and {} stores a readable value.
       properties:
         service: {type: string, description: "The name of a preset, or empty."}
         targets: {type: array, maxItems: 8, items: {$ref: "#/components/schemas/Target"}}

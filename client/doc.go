@@ -52,14 +52,14 @@
 //
 // The remaining methods are mainly for provisioners, operators, auditors and brokers.
 //
-// An agent cannot read a hidden key, which this package calls brokered. It sends the placeholder that "hexrd run" puts into
-// its environment, and the broker adds the key.
+// An agent cannot read a hidden key. It sends the placeholder that "hexrd run" puts into its environment, and the broker
+// adds the key.
 //
 // # Scopes
 //
-// A secret's scope is its owner: a tenant, an agent, or one role of an agent. The API calls a role a process. A scope argument
-// is empty, or the name of one of the agent's roles, such as "writer", or a full scope, such as
-// "spiffe://prod.example/agent/acme/*".
+// A secret's scope is its owner: a tenant, an agent, or one role of an agent. A scope argument is empty, or the name of one
+// of the agent's roles, such as "writer", or a full scope, such as "spiffe://prod.example/agent/acme/*".
+// In the API's messages, the field Process holds the name of a role.
 //
 // Agents usually pass an empty scope. A write then goes to the agent's scope, which all its roles share. A read searches the
 // scopes of the caller's role, agent and tenant. If several of them have the path, a secret that a provisioner stored wins.

@@ -51,7 +51,7 @@ func checkpointFiles(dir string) ([]archiveFile, error) {
 			return nil, err
 		}
 		if !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s in a checkpoint is not a file", e.Name())
+			return nil, fmt.Errorf("%s in a store copy is not a file", e.Name())
 		}
 		files = append(files, archiveFile{e.Name(), info.Size()})
 	}

@@ -29,12 +29,12 @@ func (s *Store) Checkpoint(dir string) error {
 	failed := s.failed
 	s.apply.Unlock()
 	if failed != nil {
-		return fmt.Errorf("checkpoint: %w", failed)
+		return fmt.Errorf("copy the store: %w", failed)
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if err := s.flush(); err != nil {
-		return fmt.Errorf("checkpoint: flush: %w", err)
+		return fmt.Errorf("copy the store: flush: %w", err)
 	}
 	fault.Point("checkpoint.flushed")
 	err := s.db.Checkpoint(dir)
@@ -43,12 +43,12 @@ func (s *Store) Checkpoint(dir string) error {
 	}
 	if _, fromSystem := errors.AsType[syscall.Errno](err); fromSystem {
 		if cause := s.readManifest(context.Background(), uncached.Unlimited); cause == nil || uncached.Inconclusive(cause) {
-			return fmt.Errorf("checkpoint: %w", err) // such as a full disk
+			return fmt.Errorf("copy the store: %w", err) // such as a full disk
 		}
 	}
 	s.badManifest.Store(err != nil)
 	if err != nil {
-		return fmt.Errorf("checkpoint: %w: its MANIFEST cannot be copied: %w", fsm.ErrCorrupt, err)
+		return fmt.Errorf("copy the store: %w: its MANIFEST cannot be copied: %w", fsm.ErrCorrupt, err)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func Inspect(dir string, keys *seal.Keyring) (CheckpointMeta, error) {
 	if err := errors.Join(err, db.Close()); errors.Is(err, fsm.ErrUnknownFormat) {
 		return CheckpointMeta{}, err
 	} else if err != nil {
-		return CheckpointMeta{}, fmt.Errorf("inspect checkpoint: %w", err)
+		return CheckpointMeta{}, fmt.Errorf("inspect a store copy: %w", err)
 	}
 	return CheckpointMeta{Index: st.Index, Term: st.Term, Configuration: st.Configuration, Clean: resealed.GetClean()}, nil
 }

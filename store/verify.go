@@ -87,7 +87,7 @@ func readCheckpoint(dir string, read func(db *pebble.DB, tables []string) error)
 	if err := checkPebbleFormat(dir); err != nil {
 		return err
 	}
-	return quiet.Guard("a checkpoint", func() (err error) {
+	return quiet.Guard("a store copy", func() (err error) {
 		options := pebbleOptions(tableSize, slog.New(slog.DiscardHandler), nil)
 		options.DisableConsistencyCheck = true // or a truncated table would look like damage to the manifest
 		db, err := openWith(dir, options)

@@ -41,7 +41,7 @@ stands for its agents, but not for its provisioners, auditors or brokers.
 SUBJECT is ` + subjectUsage + `.
 
 --issued-before revokes only the certificates and tokens that were issued before a time, and
-the tokens derived from them. This is permanent. Replace a lost key first, because a plain
+the tokens derived from them. This is permanent. Replace a lost key first, because an ordinary
 renewal would sign it again: ` + "`hexrd cert renew --new-key NAME`" + ` prints the time to use.`
 	cmd.Flags().StringVar(&issuedBefore, "issued-before", "", "revoke credentials issued before this time: now, "+timeUsage)
 	cmd.AddCommand(clientCommand("list", "List blocked identities and revoked credentials", cobra.NoArgs, listBlocks))
@@ -63,7 +63,7 @@ func revoke(ctx context.Context, cmd *cobra.Command, c *client.Client, subject, 
 	err = o.one(map[string]string{"subject": subject, "issued_before": text},
 		"revoked the credentials of %s issued before %s%s", subject, text, doubtName(ctx, o, c, subject))
 	warnOfUnblockedClasses(cmd, subject)
-	cmd.PrintErrf("A plain renewal would sign a lost key again. If it came from `hexrd cert` and you have not replaced it yet, "+
+	cmd.PrintErrf("An ordinary renewal would sign a lost key again. If it came from `hexrd cert` and you have not replaced it yet, "+
 		"do that first: `hexrd cert renew --new-key %s`\n", subject)
 	if strings.HasPrefix(hexrv1.SplitID(subject).Path, "/hexr/keysync/") {
 		cmd.PrintErrln("Its holder could have forged logins. To end those, run `hexrd oidc remove` for each synced issuer, and add it again.")

@@ -87,7 +87,7 @@ Each flag can also be set by an environment variable, such as HEXRD_MAX_SPARES f
 	f.String("listen", "/run/hexrd-broker/broker.sock", "unix socket that agents' 'hexrd run' connects to; with --agent, a loopback host:port")
 	f.String("listen-tls", "", "[host]:port for agents on other machines, instead of the socket")
 	f.String("listen-postgres", "", "with --agent, a loopback host:port for PostgreSQL clients, whose password is a placeholder")
-	f.String("agent", "", "serve only this agent: TENANT/AGENT/PROCESS or a SPIFFE ID")
+	f.String("agent", "", "serve only this agent: TENANT/AGENT/ROLE or a SPIFFE ID")
 	upstream.AddFlags(f)
 	f.Bool("check", false, "only check that a broker accepts connections at --listen or --listen-tls, as a startup probe")
 	return cmd

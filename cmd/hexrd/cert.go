@@ -154,7 +154,7 @@ func newCertIssueCommand(f *certFlags) *cobra.Command {
 		Use: "issue IDENTITY", Short: "Issue a certificate for a person, service, agent or further node", Args: cobra.ExactArgs(1),
 		Long: `Write a new directory with cert.pem, key.pem and ca.pem. IDENTITY is one of:
 
-  TENANT/AGENT[/PROCESS]
+  TENANT/AGENT[/ROLE]
   /hexr/CLASS/NAME          for operator, auditor, backup, scraper, witness and keysync
   /hexr/CLASS/TENANT/NAME   for provisioner, broker and a tenant's auditor
   /hexr/node/ID             up to 63 characters of a-z, 0-9 and -

@@ -67,7 +67,7 @@ for the role, which the cloud accepts instead of a key. A role contains nothing 
   hexrd cloud put api-keys/anthropic --federation-rule fdrl_... --organization ID --service-account svac_... \
       --tenant acme-corp
 
-If the role replaces a brokered key, only brokers get its tokens; agents do not.
+If the role replaces a hidden key, only brokers get its tokens; agents do not.
 The cloud must trust the cluster's issuer: "hexrd issuer --help" explains how to publish its keys.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := roleOf(cmd)

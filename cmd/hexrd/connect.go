@@ -26,7 +26,7 @@ func newConnectCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "connect PATH",
 		Short: "Authorize an agent at an OAuth provider or MCP server, in your browser",
-		Long: `Ask for your consent in a browser, and store the OAuth grant as a brokered secret. Brokers
+		Long: `Ask for your consent in a browser, and store the OAuth grant as a hidden secret. Brokers
 then refresh it and add access tokens to the agent's requests. The agent sees no token.
 Run this as a provisioner, or in a project's directory:
 

@@ -141,7 +141,7 @@ func newDevExecCommand(dir *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec ID -- CMD [ARG...]",
 		Short: "Run a program with an identity from the dev cluster",
-		Long: `Run a program with an identity from the dev cluster. ID is TENANT/AGENT[/PROCESS], or
+		Long: `Run a program with an identity from the dev cluster. ID is TENANT/AGENT[/ROLE], or
 the path of a SPIFFE ID, such as /hexr/operator/ann, /hexr/provisioner/acme/ci, or
 /ns/acme/sa/researcher for a pod (see "hexrd identity"). To give a program several
 identities, separate them with commas.

@@ -19,7 +19,7 @@ func newIdentityCommand() *cobra.Command {
 		Use: "identity", Short: "Manage the rules that map SPIFFE IDs to callers",
 		Long: `Manage the rules that map callers' SPIFFE IDs to agents, operators and other classes.
 
-IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/PROCESS and
+IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/ROLE and
 spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 	}
 	cmd.AddCommand(newIdentityAddCommand(), newIdentityListCommand(),
@@ -99,11 +99,11 @@ func newIdentityAddCommand() *cobra.Command {
 	cmd.Long = `Add a rule that maps a SPIFFE ID, or a pattern of IDs. By default, the ID is mapped to an
 agent; use a flag such as --operator for another class.
 
-In an agent's ID, a segment can be * (any one segment), {tenant}, {agent} or {process}.
-Use flags for the parts that the ID does not contain. The default process is main.`
+In an agent's ID, a segment can be * (any one segment), {tenant}, {agent} or {process}, which
+stands for the role. Use flags for the parts that the ID does not contain. The default role is main.`
 	cmd.Flags().StringVar(&rule.Tenant, "tenant", "", "tenant of the agents")
 	cmd.Flags().StringVar(&rule.Agent, "agent", "", "name of the agent")
-	cmd.Flags().StringVar(&rule.Process, "process", "", "process of the agents (default main)")
+	cmd.Flags().StringVar(&rule.Process, "process", "", "role of the agents (default main)")
 	cmd.Flags().StringVar(&provisioner, "provisioner", "", "map to a provisioner: TENANT/NAME")
 	cmd.Flags().StringVar(&broker, "broker", "", "map to a broker: TENANT/NAME")
 	cmd.Flags().StringVar(&operator, "operator", "", "map to an operator with this name")
@@ -144,7 +144,7 @@ func role(class, tenant, agent, process, name string) string {
 	switch class {
 	case "agent":
 		if process != "" {
-			process = ", process " + process
+			process = ", role " + process
 		}
 		return "agent " + tenant + "/" + agent + process
 	case "provisioner", "broker":

@@ -14,7 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
-const subjectUsage = "TENANT/AGENT[/PROCESS], agent/TENANT, a SPIFFE ID, or its path such as /hexr/operator/ann"
+const subjectUsage = "TENANT/AGENT[/ROLE], agent/TENANT, a SPIFFE ID, or its path such as /hexr/operator/ann"
 
 // trustDomain completes the short spellings of an identity. It is called only for those that need it. Anything else
 // passes unchanged, for the cluster to refuse.

@@ -21,7 +21,7 @@ func newImportCommand() *cobra.Command {
 		Use:   "import FILE",
 		Short: "Import secrets from a .env file, your dev cluster, Vault, JSON or Kubernetes",
 		Long: `Store each non-empty variable of a .env file as a secret that agents can read. A secret that
-is already brokered stays brokered, and the output lists its hosts.
+is already hidden stays hidden, and the output lists its hosts.
 
 With --hide, a provisioner also hides the keys of known services, and those with a "# hexrd:"
 comment, behind a broker. If a provisioner imports a new key of a known service, it must choose

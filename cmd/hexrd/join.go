@@ -30,7 +30,7 @@ If --token-file is missing or its token is refused, the node waits for a new one
 in that file. With "-" the token comes from standard input, and the command fails
 if it is refused.
 
-If the data directory already holds a node, this is a plain start: no token is read.
+If the data directory already holds a node, the command starts that node and reads no token.
 
 It takes the same flags, environment variables and config file as ` + "`hexrd start`" + `.`
 	cmd.Example = `  hexrd join node1:7443,node2:7443 --token-file token --unseal tpm:

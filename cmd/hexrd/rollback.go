@@ -32,7 +32,7 @@ func newRollbackCommand() *cobra.Command {
 			return o.one(resp, "%s: version %d restored as version %d%s", resp.GetPath(), resp.GetRestored(), resp.GetVersion(), expiry)
 		})
 	cmd.Long = `Copy an earlier version of a secret to a new version, without revealing it. This undoes a wrong
-put, also of a brokered key. A second rollback undoes the first; to go further back, pick a
+put, also of a hidden key. A second rollback undoes the first; to go further back, pick a
 --version from "hexrd versions".
 
 The copy keeps that version's labels, canary mark and expiry. A version that a rotation

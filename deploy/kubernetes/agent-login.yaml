@@ -3,7 +3,7 @@
 #
 #   COPY --from=REGISTRY/hexrd:VERSION /usr/local/bin/hexrd /usr/local/bin/
 #
-# If you use no brokered keys, delete the broker's container, its two volumes, --proxy=only and HEXR_BROKER.
+# If you use no hidden keys, delete the broker's container, its two volumes, --proxy=only and HEXR_BROKER.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

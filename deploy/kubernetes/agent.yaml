@@ -1,6 +1,7 @@
 # With SPIRE: an agent that uses keys which it never sees (docs/broker.md). Copy this, and change what is in capitals. The label gives
-# the container `broker` two identities, its own and the agent's. The agent's container has none, so it can read
-# no plain secret from hexrd (vault.get, secrets_batch). Its code names the key by this path: vault.provider("api-keys/openai").
+# the container `broker` two identities, its own and the agent's. The agent's container has none, so it can get
+# no secret from hexrd, not even a readable one (vault.get, secrets_batch).
+# Its code names the key by this path: vault.provider("api-keys/openai").
 #
 # Set the chart's `provisioners` to [acme], and put the key once:
 #

@@ -34,7 +34,7 @@ func ParseID(td spiffeid.TrustDomain, s string) (spiffeid.ID, error) {
 	case 3:
 		return fromPath(td, s, "/agent/"+s)
 	}
-	return spiffeid.ID{}, fmt.Errorf("identity %q: use TENANT/AGENT, TENANT/AGENT/PROCESS, "+
+	return spiffeid.ID{}, fmt.Errorf("identity %q: use TENANT/AGENT, TENANT/AGENT/ROLE, "+
 		"or the path of a SPIFFE ID such as /hexr/operator/ann", s)
 }
 

@@ -135,7 +135,7 @@ func (t *tour) secrets(ctx context.Context) error {
 	return t.all(ctx,
 		step{say: "An agent puts a secret through one node ...", as: tourAgent, stdin: tourValue,
 			args: []string{"put", "api-keys/openai", "--addr", addrs[0]}, want: "version 1"},
-		step{say: "... and another process of the agent gets it through another node.", as: tourResearch,
+		step{say: "... and another role of the agent gets it through another node.", as: tourResearch,
 			args: []string{"get", "api-keys/openai", "--addr", addrs[1]}, want: tourValue},
 		step{say: "The researcher stores a secret in its own private scope ...", as: tourResearch, stdin: "for my eyes",
 			args: []string{"put", "notes", "--scope", "researcher", "--addr", addrs[2]}, want: "version 1"},

@@ -35,7 +35,7 @@ func TestCloudCommands(t *testing.T) {
 	s.input("sk-real-1234567890").run(provisioner, 0, "put", "api-keys/openai", "--broker", "openai", "--agent", agent)
 	s.run(provisioner, 0, "cloud", "put", "api-keys/openai", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
 	s.run(agent, exitDenied, "cloud", "token", "api-keys/openai")
-	if out := s.run(agent, 0, "list").output(); strings.Count(out, "brokered role") != 1 {
+	if out := s.run(agent, 0, "list").output(); strings.Count(out, "hidden cloud role") != 1 {
 		t.Errorf("a list does not tell which role is for brokers alone:\n%s", out)
 	}
 

@@ -62,7 +62,7 @@ func TestHide(t *testing.T) {
 		{"twin", "import A_KEY=$key", "1 added"},
 		{"shop", `import "A_KEY=$key\nCOPY=x,$key"; echo y | hexrd hide ~/call a.test; hexrd get A_KEY`, "X-Key: {}  to hide it: --yes A_KEY=a.test.*" + watchedKey + "$"},
 		{"shop", "hexrd hide --yes A_KEY=$key echo ran || echo $?", "^[^\n]*use NAME=HOST[^\n]*acme.com\n2\n$"},
-		{"shop", "hexrd hide --yes TYPO=a.test echo ran || echo $?", "plain settings\n3\n$"},
+		{"shop", "hexrd hide --yes TYPO=a.test echo ran || echo $?", "not settings\n3\n$"},
 		{"shop", "hexrd hide --addr 127.0.0.1:9 --socket unix://$HOME/none echo ran || echo $?", "^[^\n]*only with the dev cluster[^\n]*\n2\n$"},
 		{"shop", "hexrd hide ./missing || echo $?; hexrd hide sh -c 'exit 42' || echo $?", "\n127\n.*never seen.*\n42\n$"},
 		{"shop", hide + "~/call b.test || echo $?", "A_KEY was not bound.*\n1\n$"},

@@ -42,9 +42,9 @@ func TestPodReadsItsSecret(t *testing.T) {
 
 	s.run(op, 0, "identity", "add", rule)
 	out = s.run(op, 0, "identity", "test", id).stdout
-	says("agent acme/researcher, process main, by rule 1\n", out)
+	says("agent acme/researcher, role main, by rule 1\n", out)
 	out = s.run(op, 0, "identity", "list").stdout
-	says("agent {tenant}/{agent}, process main", out)
+	says("agent {tenant}/{agent}, role main", out)
 	s.run(op, exitUsage, "identity", "add", "spiffe://hexr.cloud/people/ben", "--auditor", "/ben")
 	s.run(op, 0, "identity", "add", "spiffe://hexr.cloud/people/ben", "--auditor", "ben")
 	says("auditor ben of all tenants", s.run(op, 0, "identity", "list").stdout)

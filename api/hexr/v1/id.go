@@ -7,7 +7,7 @@ type ID struct {
 	TrustDomain string
 	Path        string // such as /agent/acme/bot/main or /hexr/operator/ann
 	Tenant      string // empty unless it is an agent's ID, a scope, or a provisioner's ID
-	Agent       string // empty unless it is an agent's ID, or the scope of an agent or a process
+	Agent       string // empty unless it is an agent's ID, or the scope of an agent or a role
 }
 
 // SplitID splits a SPIFFE ID or a scope. It validates nothing: nodes do that.

@@ -1,4 +1,4 @@
 package hexrv1
 
-// PlaceholderMark is in every placeholder: the text that a program gets in place of a brokered value. A binding's lead may precede it.
+// PlaceholderMark is in every placeholder: the text that a program gets in place of a hidden value. A binding's lead may precede it.
 const PlaceholderMark = "hexr~"

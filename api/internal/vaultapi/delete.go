@@ -18,7 +18,7 @@ const maxVersions = 100
 var (
 	errVersions   = refusal.Invalid("versions: give 1 to 100 version numbers, none of them 0. To destroy all versions, delete the metadata")
 	errOtherScope = refusal.Invalid("this mount writes to the agent's scope, and the secret is in another one. " +
-		"Use the mount tenant/TENANT or process/TENANT/AGENT/PROCESS")
+		"Use the mount tenant/TENANT or process/TENANT/AGENT/ROLE")
 )
 
 // deleteLatest hides the current version.

@@ -19,7 +19,7 @@ type mount struct {
 // mountNames says how many names follow a mount's first segment.
 var mountNames = map[string]int{"secret": 0, "kv": 0, "tenant": 1, "agent": 2, "process": 3}
 
-const scopedMounts = "tenant/TENANT, agent/TENANT/AGENT or process/TENANT/AGENT/PROCESS"
+const scopedMounts = "tenant/TENANT, agent/TENANT/AGENT or process/TENANT/AGENT/ROLE"
 
 // These are 400, because clients take a 404 from the mount lookup to mean KV version 1.
 var (

@@ -125,7 +125,7 @@ def run(launcher, framework):
 
 
 def setup():
-    """As the crew's main process, which may write for its roles and can't read it back."""
+    """As the crew's role main, which may write for the other roles and can't read it back."""
     vault = VaultClient()
     for role, path in ROLES.items():
         vault.put(path, f"key-of-{role}", scope=role)

@@ -29,7 +29,7 @@ class MemoryTransport:
         for path, value in {**(secrets or {}), **named}.items():
             if _placeholders.find(path):  # it would win over the value, and the broker would send the real key
                 raise InvalidRequestError(
-                    "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path
+                    "hexr_secrets can't replace a hidden key: run pytest without `hexrd run`", path=path
                 )
             request = _api.put(path, value, None, None, None)
             result = request if isinstance(request, HexrError) else self.send(request)

@@ -52,7 +52,7 @@ class Identity:
 
     @property
     def role(self) -> str:
-        """The process within the agent."""
+        """The role within the agent, such as main."""
         return self._part(3)
 
     def _part(self, number: int) -> str:

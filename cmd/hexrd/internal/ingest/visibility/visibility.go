@@ -8,7 +8,7 @@ import hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 const (
 	Hidden   = "hidden from the program"
 	Readable = "secret but readable"
-	Setting  = "plain setting"
+	Setting  = "setting"
 )
 
 // A list has no values, so the command that stores a setting marks it with this label. The label grants nothing.
@@ -22,11 +22,11 @@ func Of(s *hexrv1.SecretInfo) string {
 	case s.GetDeletedAt() != nil:
 		return "deleted"
 	case s.GetOnlyBinding():
-		return "gone, path stays brokered"
+		return "gone, path stays hidden"
 	case s.GetDestroyed():
 		return "destroyed"
 	case s.GetRole() != nil && s.GetBinding() != nil:
-		return "brokered role"
+		return "hidden cloud role"
 	case s.GetRole() != nil:
 		return "cloud role"
 	case s.GetBinding() != nil:

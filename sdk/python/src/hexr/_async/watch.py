@@ -20,7 +20,7 @@ from .transport import AsyncTransport, complete, has_new_certificate
 
 class AsyncWatch:
     """An iterator over changes, each once and in order, that goes on at another node when one
-    goes away. It ends when it is closed, and raises when this process may not watch any more.
+    goes away. It ends when it is closed, and raises when this role may not watch any more.
 
     Entering it (``async with``) waits until it has begun: what is read from then on, and changes, is
     seen as a change. A wait that is given up loses nothing. A forked child goes on with a connection
