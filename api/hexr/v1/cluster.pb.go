@@ -2288,11 +2288,12 @@ type IdentityRule struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // given by the cluster
 	// spiffe://TRUST-DOMAIN/SEGMENT/... In a rule for agents, a segment may be *, {tenant}, {agent} or {process}.
+	// {process} stands for the role.
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	Class         string                 `protobuf:"bytes,3,opt,name=class,proto3" json:"class,omitempty"`
 	Tenant        string                 `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	Agent         string                 `protobuf:"bytes,5,opt,name=agent,proto3" json:"agent,omitempty"`
-	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"` // main, unless this field or the pattern gives one
+	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"` // the role; it is main, unless this field or the pattern gives one
 	Name          string                 `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2766,7 +2767,7 @@ type TestIdentityResponse struct {
 	Class         string                 `protobuf:"bytes,1,opt,name=class,proto3" json:"class,omitempty"` // empty: no rule admits the ID
 	Tenant        string                 `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	Agent         string                 `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
-	Process       string                 `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`
+	Process       string                 `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"` // the role
 	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
 	Rule          uint32                 `protobuf:"varint,6,opt,name=rule,proto3" json:"rule,omitempty"` // the number of the matching rule; 0: the ID has one of hexrd's own forms
 	Hint          string                 `protobuf:"bytes,7,opt,name=hint,proto3" json:"hint,omitempty"`  // if no rule admits the ID: the command that would add one

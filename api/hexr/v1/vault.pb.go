@@ -262,7 +262,7 @@ type PutRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"` // up to the setting value_max_bytes, at most 1 MiB
-	// Empty (agents: the agent's scope), a process name, or a full scope.
+	// Empty (agents: the agent's scope), the name of a role, or a full scope.
 	Scope string `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	// Write only if this is the latest version; 0: only if the secret has no live version.
 	ExpectedVersion *uint64           `protobuf:"varint,4,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
@@ -271,8 +271,8 @@ type PutRequest struct {
 	RequestId []byte `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Time between rotations. 0 removes the schedule; unset keeps it.
 	Rotation *durationpb.Duration `protobuf:"bytes,7,opt,name=rotation,proto3" json:"rotation,omitempty"`
-	// For provisioners: makes this a brokered secret, and says where brokers may send its value. Unset keeps the present
-	// binding. A binding without targets makes the secret a plain one again.
+	// For provisioners: makes this a hidden secret, and says where brokers may send its value. Unset keeps the present
+	// binding. A binding without targets makes the secret readable again.
 	Binding *Binding `protobuf:"bytes,8,opt,name=binding,proto3" json:"binding,omitempty"`
 	// In place of a value: agents get tokens for this role. For provisioners.
 	Role *CloudRole `protobuf:"bytes,9,opt,name=role,proto3" json:"role,omitempty"`
@@ -285,7 +285,7 @@ type PutRequest struct {
 	Request uint64 `protobuf:"varint,12,opt,name=request,proto3" json:"request,omitempty"`
 	// Replaces value if this request's binding has an exchange. A node that knows no exchanges then refuses the put.
 	ExchangeSecret []byte `protobuf:"bytes,13,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
-	// The value is a JSON object whose fields Vault clients see one by one. A brokered secret can't be an object.
+	// The value is a JSON object whose fields Vault clients see one by one. A hidden secret can't be an object.
 	Object bool `protobuf:"varint,14,opt,name=object,proto3" json:"object,omitempty"`
 	// Copy the current version's metadata; metadata must be empty.
 	KeepMetadata  bool `protobuf:"varint,15,opt,name=keep_metadata,json=keepMetadata,proto3" json:"keep_metadata,omitempty"`
@@ -1485,7 +1485,7 @@ type SecretInfo struct {
 	Rotation       *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
 	RotationDueAt  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
 	Overdue        bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
-	Binding        *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
+	Binding        *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a readable secret
 	Role           *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
 	ExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
 	Destroyed      bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
@@ -2275,7 +2275,7 @@ type DestroyRequest struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // 0: all versions
 	RequestId     []byte                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	KeepBinding   bool                   `protobuf:"varint,5,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"` // when destroying all versions: the next put is still brokered
+	KeepBinding   bool                   `protobuf:"varint,5,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"` // when destroying all versions: the next put is still hidden
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

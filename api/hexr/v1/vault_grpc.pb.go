@@ -84,7 +84,7 @@ type VaultClient interface {
 	RotateAbort(ctx context.Context, in *RotateAbortRequest, opts ...grpc.CallOption) (*RotateAbortResponse, error)
 	// SetRotation sets how often a secret is to be rotated.
 	SetRotation(ctx context.Context, in *SetRotationRequest, opts ...grpc.CallOption) (*SetRotationResponse, error)
-	// Use gives a broker the value of a brokered secret, for one request of an agent.
+	// Use gives a broker the value of a hidden secret, for one request of an agent.
 	Use(ctx context.Context, in *UseRequest, opts ...grpc.CallOption) (*UseResponse, error)
 	// CheckUse tells a broker whether an agent's running requests may go on; it is answered
 	// locally and has no audit row.
@@ -98,7 +98,7 @@ type VaultClient interface {
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
 	// are unaffected.
 	SetClientSecret(ctx context.Context, in *SetClientSecretRequest, opts ...grpc.CallOption) (*SetClientSecretResponse, error)
-	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
+	// SetLimit lets a provisioner cap the uses of a hidden secret, or make it read-only. The value and the binding stay as they
 	// are. It is audited as settings.set.
 	SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
@@ -444,7 +444,7 @@ type VaultServer interface {
 	RotateAbort(context.Context, *RotateAbortRequest) (*RotateAbortResponse, error)
 	// SetRotation sets how often a secret is to be rotated.
 	SetRotation(context.Context, *SetRotationRequest) (*SetRotationResponse, error)
-	// Use gives a broker the value of a brokered secret, for one request of an agent.
+	// Use gives a broker the value of a hidden secret, for one request of an agent.
 	Use(context.Context, *UseRequest) (*UseResponse, error)
 	// CheckUse tells a broker whether an agent's running requests may go on; it is answered
 	// locally and has no audit row.
@@ -458,7 +458,7 @@ type VaultServer interface {
 	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
 	// are unaffected.
 	SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error)
-	// SetLimit lets a provisioner cap the uses of a brokered secret, or make it read-only. The value and the binding stay as they
+	// SetLimit lets a provisioner cap the uses of a hidden secret, or make it read-only. The value and the binding stay as they
 	// are. It is audited as settings.set.
 	SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
