@@ -2,6 +2,8 @@ package ui
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -44,7 +46,7 @@ func (s *Server) filesOf(agent string) *filesView {
 	if err == nil && len(files.Missing) > 0 {
 		err = fmt.Errorf("%s is missing", hexrv1.Printable(strings.Join(files.Missing, ", ")))
 	}
-	view, readable := &filesView{Dir: files.Project.Path(), Err: err}, files.Readable()
+	view, readable := &filesView{Dir: fromHome(files.Project.Path()), Err: err}, files.Readable()
 	for _, v := range files.Variables() {
 		if slices.Contains(readable, v.Name) {
 			view.Variables = append(view.Variables, describeVariable(v, agent))
@@ -52,6 +54,15 @@ func (s *Server) filesOf(agent string) *filesView {
 	}
 	slices.SortStableFunc(view.Variables, func(a, b fileVariable) int { return a.Sight.rank - b.Sight.rank })
 	return view
+}
+
+// fromHome writes the home directory as ~.
+func fromHome(dir string) string {
+	home, _ := os.UserHomeDir()
+	if rest, err := filepath.Rel(home, dir); err == nil && filepath.IsLocal(rest) {
+		return filepath.Join("~", rest)
+	}
+	return dir
 }
 
 func describeVariable(v dotenv.Variable, agent string) fileVariable {
