@@ -69,6 +69,11 @@ func withoutValue(err error, args []string) error {
 
 // explainFlagError names a mistyped flag, and does not repeat an argument that may be a value with a leading dash.
 func explainFlagError(cmd *cobra.Command, err error) error {
+	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 { // the flag may belong to a command that does not exist
+		if unknown := cmd.ValidateArgs(args); unknown != nil {
+			return unknown
+		}
+	}
 	if _, isValue := errors.AsType[*pflag.InvalidSyntaxError](err); isValue {
 		err = errDashedValue
 	}

@@ -65,6 +65,23 @@ func TestMistypedSubcommandFails(t *testing.T) {
 	}
 }
 
+func TestUnknownCommandIsNamedBeforeItsFlags(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"exec --env A=b -- true": `unknown command "exec"`,
+		"rnu --import .env":      "did you mean run",
+		"token revok --all":      "did you mean revoke",
+		"token --all":            "unknown flag: --all",
+		"block agent/acme --all": "unknown flag: --all",
+	} {
+		var said strings.Builder
+		code := execute(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
+		if code != exit.Usage || !strings.Contains(said.String(), want) {
+			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
+		}
+	}
+}
+
 // TestTimeoutIsUnavailable: a script that tries again on exit code 6 also does so when no node answered in time.
 func TestTimeoutIsUnavailable(t *testing.T) {
 	t.Parallel()
