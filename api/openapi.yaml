@@ -198,6 +198,7 @@ paths:
                         destroyed: {type: boolean}
                         current: {type: boolean, description: A get without a version returns this one.}
                         pending: {type: boolean, description: This version was staged by a rotation in progress.}
+                        binding_changed: {type: boolean, description: A rollback to this version would fail with BINDING_CHANGED. It is never set below feature level 4.}
                         expires_at: {type: string, format: date-time, description: "When the version is destroyed, because a rotation's grace period or the put's `expires_in` runs out."}
         default: {$ref: "#/components/responses/Error"}
   /v1/secrets/{path}:undelete:

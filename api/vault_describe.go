@@ -40,7 +40,7 @@ func (v *vaultService) Versions(ctx context.Context, req *hexrv1.VersionsRequest
 		resp.Versions = append(resp.Versions, &hexrv1.VersionInfo{
 			Version: version.GetVersion(), CreatedAt: timestamp(version.GetCreatedAt()), Size: version.GetSize(),
 			Deleted: version.GetDeleted(), Destroyed: version.GetDestroyed(), Current: version.GetCurrent(), Pending: version.GetPending(),
-			DeletedAt: timestamp(version.GetDeletedAt()), ExpiresAt: timestamp(version.GetExpiresAt()),
+			DeletedAt: timestamp(version.GetDeletedAt()), ExpiresAt: timestamp(version.GetExpiresAt()), BindingChanged: version.GetBindingChanged(),
 		})
 	}
 	return resp, nil

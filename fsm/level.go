@@ -283,10 +283,11 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Access.open":    4,
 	"hexr.fsm.v1.REASON_CLOSED":  4,
 
-	// Who asked for a secret
-	"hexr.fsm.v1.SecretRequest.askers": 4,
-	"hexr.fsm.v1.Asker.role":           4,
-	"hexr.fsm.v1.Asker.person":         4,
+	// What the console shows
+	"hexr.fsm.v1.VersionInfo.binding_changed": 4,
+	"hexr.fsm.v1.SecretRequest.askers":        4,
+	"hexr.fsm.v1.Asker.role":                  4,
+	"hexr.fsm.v1.Asker.person":                4,
 
 	// Deleted versions
 	"hexr.fsm.v1.Access.delete_version":       4,

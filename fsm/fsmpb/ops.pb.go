@@ -4835,18 +4835,19 @@ func (x *VersionList) GetVersions() []*VersionInfo {
 }
 
 type VersionInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	CreatedAt     int64                  `protobuf:"varint,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	Size          uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	DeletedAt     int64                  `protobuf:"varint,60,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // see VersionMeta
-	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
-	Pending       bool                   `protobuf:"varint,20,opt,name=pending,proto3" json:"pending,omitempty"` // of a rotation: not current yet
-	Current       bool                   `protobuf:"varint,21,opt,name=current,proto3" json:"current,omitempty"`
-	ExpiresAt     int64                  `protobuf:"varint,22,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // a sweep destroys it then; 0: none does
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Version        uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	CreatedAt      int64                  `protobuf:"varint,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	Size           uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	Deleted        bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	DeletedAt      int64                  `protobuf:"varint,60,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // see VersionMeta
+	Destroyed      bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
+	Pending        bool                   `protobuf:"varint,20,opt,name=pending,proto3" json:"pending,omitempty"` // of a rotation: not current yet
+	Current        bool                   `protobuf:"varint,21,opt,name=current,proto3" json:"current,omitempty"`
+	ExpiresAt      int64                  `protobuf:"varint,22,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`                // a sweep destroys it then; 0: none does
+	BindingChanged bool                   `protobuf:"varint,61,opt,name=binding_changed,json=bindingChanged,proto3" json:"binding_changed,omitempty"` // so a rollback to it would be refused
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *VersionInfo) Reset() {
@@ -4940,6 +4941,13 @@ func (x *VersionInfo) GetExpiresAt() int64 {
 		return x.ExpiresAt
 	}
 	return 0
+}
+
+func (x *VersionInfo) GetBindingChanged() bool {
+	if x != nil {
+		return x.BindingChanged
+	}
+	return false
 }
 
 type ListGrant struct {
@@ -5815,7 +5823,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\vVersionList\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x124\n" +
-	"\bversions\x18\x03 \x03(\v2\x18.hexr.fsm.v1.VersionInfoR\bversions\"\x84\x02\n" +
+	"\bversions\x18\x03 \x03(\v2\x18.hexr.fsm.v1.VersionInfoR\bversions\"\xad\x02\n" +
 	"\vVersionInfo\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
@@ -5828,7 +5836,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\apending\x18\x14 \x01(\bR\apending\x12\x18\n" +
 	"\acurrent\x18\x15 \x01(\bR\acurrent\x12\x1d\n" +
 	"\n" +
-	"expires_at\x18\x16 \x01(\x03R\texpiresAt\"#\n" +
+	"expires_at\x18\x16 \x01(\x03R\texpiresAt\x12'\n" +
+	"\x0fbinding_changed\x18= \x01(\bR\x0ebindingChanged\"#\n" +
 	"\tListGrant\x12\x16\n" +
 	"\x06scopes\x18\x01 \x03(\tR\x06scopes\"P\n" +
 	"\n" +

@@ -2622,18 +2622,19 @@ func (x *VersionsResponse) GetVersions() []*VersionInfo {
 }
 
 type VersionInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	Size          uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`                     // by itself, or with the whole secret
-	DeletedAt     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // when Vault's API deleted this version by itself
-	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
-	Current       bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"`                     // what a get without a version reads
-	Pending       bool                   `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`                     // of a rotation that is under way
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // when the version is destroyed: the end of a rotation's grace, or of a put's expires_in
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Version        uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	CreatedAt      *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	Size           uint64                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	Deleted        bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`                     // by itself, or with the whole secret
+	DeletedAt      *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"` // when Vault's API deleted this version by itself
+	Destroyed      bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
+	Current        bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"`                                      // what a get without a version reads
+	Pending        bool                   `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`                                      // of a rotation that is under way
+	ExpiresAt      *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`                  // when the version is destroyed: the end of a rotation's grace, or of a put's expires_in
+	BindingChanged bool                   `protobuf:"varint,10,opt,name=binding_changed,json=bindingChanged,proto3" json:"binding_changed,omitempty"` // a rollback to it would fail with BINDING_CHANGED; never set below feature level 4
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *VersionInfo) Reset() {
@@ -2727,6 +2728,13 @@ func (x *VersionInfo) GetExpiresAt() *timestamppb.Timestamp {
 		return x.ExpiresAt
 	}
 	return nil
+}
+
+func (x *VersionInfo) GetBindingChanged() bool {
+	if x != nil {
+		return x.BindingChanged
+	}
+	return false
 }
 
 type WhoAmIRequest struct {
@@ -5665,7 +5673,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x10VersionsResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x120\n" +
-	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\xd8\x02\n" +
+	"\bversions\x18\x03 \x03(\v2\x14.hexr.v1.VersionInfoR\bversions\"\x81\x03\n" +
 	"\vVersionInfo\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x129\n" +
 	"\n" +
@@ -5678,7 +5686,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\acurrent\x18\x06 \x01(\bR\acurrent\x12\x18\n" +
 	"\apending\x18\a \x01(\bR\apending\x129\n" +
 	"\n" +
-	"expires_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x0f\n" +
+	"expires_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12'\n" +
+	"\x0fbinding_changed\x18\n" +
+	" \x01(\bR\x0ebindingChanged\"\x0f\n" +
 	"\rWhoAmIRequest\"\xf1\x01\n" +
 	"\x0eWhoAmIResponse\x12\x1b\n" +
 	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x12\x14\n" +

@@ -2,15 +2,17 @@ package ui
 
 import (
 	"context"
+	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 )
 
 // actions are the changes that a secret's page offers.
 type actions struct {
 	Rotate   bool
-	Random   bool // a rotation to a random value
-	Rollback bool
+	Random   bool                  // a rotation to a random value
+	Rollback []*hexrv1.VersionInfo // the versions to choose from
 	Delete   bool
 	Restore  bool
 	Why      string // the viewer's other actions are missing
@@ -19,9 +21,9 @@ type actions struct {
 // standing is what decides a viewer's actions, besides the secret itself.
 type standing struct {
 	class      string
-	hasEarlier bool   // the secret has a version to roll back to
-	shadowedBy string // the scope of the secret that this agent gets instead; empty: it gets this one
-	inFile     error  // why a change would not reach the program
+	earlier    []*hexrv1.VersionInfo // that still have a value
+	shadowedBy string                // the scope of the secret that this agent gets instead; empty: it gets this one
+	inFile     error                 // why a change would not reach the program
 }
 
 // actionsOn offers only what the cluster would allow, and what the program would get.
@@ -30,10 +32,10 @@ func actionsOn(s *hexrv1.SecretInfo, viewer standing) actions {
 	switch {
 	case !mayWrite(viewer.class):
 		return actions{Why: "An operator cannot change secrets. A provisioner of the tenant can."}
-	case viewer.inFile != nil:
-		return actions{Why: viewer.inFile.Error() + "."}
 	case isAgent && (s.GetByProvisioner() || s.GetBinding() != nil || hexrv1.SplitID(s.GetScope()).Agent == ""):
 		return actions{Why: "A provisioner stored this secret, so only a provisioner can change it."}
+	case viewer.inFile != nil: // the stored secret can only be in the way
+		return actions{Delete: calls.IsLive(s), Why: viewer.inFile.Error() + "."}
 	case s.GetOnlyBinding():
 		return actions{Why: "No version is left to change. To store another value, create a new secret at this path."}
 	case s.GetDeletedAt() != nil && !s.GetVersionDeleted():
@@ -43,7 +45,10 @@ func actionsOn(s *hexrv1.SecretInfo, viewer standing) actions {
 	case s.GetBinding().GetExchange().GetKind() == hexrv1.Exchange_REFRESH_TOKEN:
 		return actions{Delete: true, Why: "A broker renews this grant, so you cannot rotate it or roll it back. To replace it, run `hexrd connect`."}
 	}
-	a := actions{Rollback: viewer.hasEarlier, Delete: true}
+	a := actions{Rollback: slices.DeleteFunc(slices.Clone(viewer.earlier), (*hexrv1.VersionInfo).GetBindingChanged), Delete: true}
+	if len(a.Rollback) < len(viewer.earlier) {
+		a.Why = "You cannot roll back to a version that was readable, or whose binding allowed more than today's."
+	}
 	switch {
 	case s.GetRole() != nil:
 		a.Why = "A cloud role has no value to rotate."

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -20,12 +21,16 @@ func TestOfferedActionsWork(t *testing.T) {
 		return store(t, c.Client(id), path, "second", client.PutOptions{Scope: scope})
 	}
 	own, shadowed, provided := twice(role, "own", ""), twice(role, "shadowed", "writer"), twice(ann, "shadowed", botScope)
+	openai, _ := presets.FindPublic("openai")
+	twice(ann, "hidden", botScope)
+	hidden := store(t, c.Client(ann), "hidden", secretValue, client.PutOptions{Scope: botScope, Binding: openai.Binding()})
 	for _, step := range []struct{ viewer, page, offers, why string }{
 		{operator, own, "", "An operator cannot change secrets"},
 		{role, provided, "", "only a provisioner can change it"},
 		{role, shadowed, "delete", "so you can only delete this one"},
 		{role, shadowed, "undelete", ""},
 		{role, own, "rotate random rollback delete", ""},
+		{ann, hidden, "rotate delete", "cannot roll back to a version that was readable"},
 		{ann, provided, "rotate random rollback delete", ""},
 	} {
 		v := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket(step.viewer, time.Hour)}}))
@@ -33,7 +38,7 @@ func TestOfferedActionsWork(t *testing.T) {
 		var offered []string
 		for _, found := range regexp.MustCompile(`action="secret/(\w+)"`).FindAllStringSubmatch(body, -1) {
 			offered = append(offered, found[1])
-			v.submit(step.page, "secret/"+found[1], `class="notice good"`, "value", "next", "version", "1")
+			v.submit(step.page, "secret/"+found[1], `class="notice good"`, "value", "next-1", "version", "1")
 		}
 		if strings.Join(offered, " ") != step.offers || !strings.Contains(body, step.why) {
 			t.Errorf("%s gets %q on %s:\n%s", step.viewer, offered, step.page, body)

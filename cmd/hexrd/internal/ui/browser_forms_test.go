@@ -3,6 +3,8 @@
 package ui
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -85,6 +87,12 @@ func TestInABrowserRequestsAndRefusals(t *testing.T) {
 	ask(editor, "mail/key")
 	b.see("dd", "acme/bot/writer, acme/bot/editor")
 	b.see("a", "Requests 2")
+	for i, change := range []func(context.Context, string) error{c.Operator.Block, c.Operator.Unblock} { // the page's updates fail meanwhile
+		if err := change(t.Context(), "spiffe://hexr.cloud/hexr/provisioner/acme/ann"); err != nil {
+			t.Fatal(err)
+		}
+		b.until("the page to say whether it is current", fmt.Sprintf(`document.body.innerText.includes("Cannot load the requests") == %v`, i == 0))
+	}
 	if !read[bool](b, `document.activeElement.name == "value"`) {
 		t.Error("the update has taken the focus from the field")
 	}

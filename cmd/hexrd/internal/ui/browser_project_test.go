@@ -211,6 +211,10 @@ func TestInABrowserWithRewrittenFiles(t *testing.T) {
 	b.lacks(`[aria-label^=Variables] :is(a, button)`)
 	b.click("a", "LOG_LEVEL")
 	b.see("p", "LOG_LEVEL has its value in .env: line 3")
+	b.lacks("#value")
+	b.click("summary", "Delete the stored copy")
+	b.click("button", "Delete LOG_LEVEL")
+	b.see("p", "The program can still get the value in .env: line 3")
 	b.lacks("main button")
 	p.hexrd("destroy LOG_LEVEL --all", "", "LOG_LEVEL")
 
@@ -249,6 +253,10 @@ func TestInABrowserWithRewrittenFiles(t *testing.T) {
 	b.become("The project dev/shop")
 	b.click("a", "Activity")
 	b.see("summary", "You are "+devOperator)
+	b.seeRow("GROQ_API_KEY", "put")
+	if read[bool](b, `/audit\.tail|request\.list/.test(document.body.textContent)`) {
+		t.Error("Activity shows the calls that the console made as the agent")
+	}
 	b.click("a", "Secrets")
 	b.see("summary", "New secret")
 }

@@ -34,7 +34,8 @@ func (s *Server) changeSecret(ctx context.Context, f form) (page, done string, e
 	if f.Get("current") != strconv.FormatUint(info.GetVersion(), 10) {
 		return "", "", errChanged
 	}
-	if err := s.checkNotInFile(info); err != nil {
+	line := s.lineFor(info)
+	if err := line.refusal(info.GetPath()); err != nil && f.name != "delete" {
 		return "", "", err
 	}
 	switch f.name {
@@ -44,6 +45,9 @@ func (s *Server) changeSecret(ctx context.Context, f form) (page, done string, e
 		done, err = v.rollback(ctx, info, f)
 	case "delete":
 		done = "Deleted. Agents can't use it any more."
+		if line != nil {
+			done = fmt.Sprintf("Deleted the stored secret. The program can still get the value in %s.", line.At)
+		}
 		_, err = v.client.Delete(ctx, info.GetPath(), info.GetScope())
 	case "undelete":
 		done = "Restored."
@@ -81,7 +85,7 @@ func (v *viewer) rotate(ctx context.Context, old *hexrv1.SecretInfo, f form) (do
 
 // lifetimeAfter returns how long the version after old lives, or 0 if it never expires. An empty field keeps the time of old's expiry.
 func (v *viewer) lifetimeAfter(ctx context.Context, old *hexrv1.SecretInfo, f form) (time.Duration, error) {
-	if f.Get("expires") != "" || old.GetExpiresAt() == nil {
+	if f.text("expires") != "" || old.GetExpiresAt() == nil {
 		return lifetimeOf(f)
 	}
 	status, err := v.client.Status(ctx) // this machine's clock may differ from the cluster's

@@ -14,7 +14,10 @@ import (
 
 // The functions in this file read the fields of forms. Each error names its field.
 
-const maxReason = 400 // bytes
+const (
+	maxReason   = 400 // bytes
+	maxDuration = 3650 * 24 * time.Hour
+)
 
 // text returns a field without the spaces that a paste may add.
 func (f form) text(field string) string { return strings.TrimSpace(f.Get(field)) }
@@ -46,29 +49,20 @@ func valueOf(f form, b *hexrv1.Binding) ([]byte, error) {
 	return value, nil
 }
 
-// lifetimeOf returns 0 for a version that never expires.
-func lifetimeOf(f form) (time.Duration, error) {
-	after := f.text("expires")
-	if after == "" || strings.EqualFold(after, "never") {
+// durationOf returns 0 if the field is empty or says "never".
+func durationOf(f form, field, label string) (time.Duration, error) {
+	text := f.text(field)
+	if text == "" || strings.EqualFold(text, "never") {
 		return 0, nil
 	}
-	d, err := hexrv1.ParseDuration(after)
-	if err != nil || d < time.Second {
-		return 0, fieldError{"expires", "Expires after", errors.New(`enter a time of up to ten years, such as 1h or 7d, or "never"`)}
+	d, err := hexrv1.ParseDuration(text)
+	if err != nil || d < time.Second || d > maxDuration {
+		return 0, fieldError{field, label, errors.New(`enter a time from 1s to 3650d, such as 1h or 7d, or "never"`)}
 	}
 	return d, nil
 }
 
-// rotationOf returns nil if the form sets no interval.
-func rotationOf(f form) (every *time.Duration, err error) {
-	if f.text("rotation") != "" {
-		every = new(time.Duration)
-		if *every, err = hexrv1.ParseDuration(f.text("rotation")); err != nil {
-			return nil, fieldError{"rotation", "Rotation interval", err}
-		}
-	}
-	return every, nil
-}
+func lifetimeOf(f form) (time.Duration, error) { return durationOf(f, "expires", "Expires after") }
 
 func reasonOf(f form) (string, error) {
 	if len(f.Get("reason")) > maxReason { // the browser counts characters

@@ -9,15 +9,20 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 )
 
-const maxForm = 4 << 20 // a value of 1 MiB takes up to three times as much in a form
+const (
+	maxForm = 4 << 20 // a value of 1 MiB takes up to three times as much in a form
+	maxSent = 1000    // forms that are remembered
+)
 
 var (
 	errNoForm      = errors.New("unknown form")
+	errSent        = errors.New("that form was already sent, so nothing was changed")
 	errOtherViewer = errors.New("you have switched identity since that page was loaded, so nothing was changed")
 )
 
@@ -81,25 +86,32 @@ func (o *outcome) Mistake(field string) error {
 	return nil
 }
 
-// forms makes each submission act once. Every form carries a random field, so only a double click or a retry sends the same bytes
-// twice in a row. The second submission then gets the outcome of the first.
+// forms makes each submission act once. Every form carries a random field, so only a double click or a retry sends the same bytes twice.
 type forms struct {
 	unshown atomic.Pointer[outcome]
 
-	mu     sync.Mutex // held while a form acts
-	digest [sha256.Size]byte
-	last   *outcome
+	mu   sync.Mutex          // held while a form acts
+	sent [][sha256.Size]byte // the digests of the latest forms, the newest last
+	last *outcome            // of the newest
 }
 
-// once calls act, unless f repeats the previous form.
-func (fs *forms) once(f form, act func() *outcome) *outcome {
+// once calls act, unless f was sent before. A repetition of the newest form gets its outcome. That of an earlier form may no longer be
+// true, so its repetition gets an error on the page from.
+func (fs *forms) once(f form, from string, act func() *outcome) (o *outcome) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	if digest := sha256.Sum256([]byte(f.name + "?" + f.Encode())); digest != fs.digest {
-		fs.digest, fs.last = digest, act()
+	digest := sha256.Sum256([]byte(f.name + "?" + f.Encode()))
+	switch i := slices.Index(fs.sent, digest); {
+	case i < 0:
+		fs.sent, fs.last = append(fs.sent[max(0, len(fs.sent)-maxSent):], digest), act()
+		o = fs.last
+	case i == len(fs.sent)-1:
+		o = fs.last
+	default:
+		o = &outcome{Err: errSent, page: from}
 	}
-	fs.unshown.Store(fs.last)
-	return fs.last
+	fs.unshown.Store(o)
+	return o
 }
 
 // take returns the outcome that waits for this page, or nil. It leaves the outcome if the browser has already given up on the request.
@@ -120,7 +132,7 @@ func (s *Server) submit(a action) http.HandlerFunc {
 			return
 		}
 		f := form{r.PostForm, path.Base(r.URL.Path)}
-		o := s.forms.once(f, func() *outcome { return s.act(r.Context(), a, f) })
+		o := s.forms.once(f, a.from(f), func() *outcome { return s.act(r.Context(), a, f) })
 		w.Header().Set("Location", s.guard.path+o.page)
 		w.WriteHeader(http.StatusSeeOther)
 	}

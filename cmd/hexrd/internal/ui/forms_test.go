@@ -37,6 +37,19 @@ func TestEachFormActsOnce(t *testing.T) {
 	}
 }
 
+func TestEarlierFormIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	bot, v := botAndConsole(t)
+	page := store(t, bot, "k", "v", client.PutOptions{})
+	deletion := v.form(page, "secret/delete")
+	v.send("secret/delete", deletion, "Deleted.")
+	v.submit(page, "secret/undelete", "Restored.")
+	v.send("secret/delete", deletion, "already sent")
+	if describe(t, bot, "k").GetDeletedAt() != nil {
+		t.Error("the secret was deleted again")
+	}
+}
+
 func TestStalePageChangesNothing(t *testing.T) {
 	t.Parallel()
 	bot, v := botAndConsole(t)
@@ -61,6 +74,8 @@ func TestMistakeNamesItsField(t *testing.T) {
 		{"agent", "acme/bot", "Agent: enter one name"},
 		{"agent", "..", "Agent: enter one name"},
 		{"rotation", "monthly", "Rotation interval: "},
+		{"rotation", "4000d", "Rotation interval: "},
+		{"rotation", "1ms", "Rotation interval: "},
 		{"value", "word", "Value: the value can&#39;t be hidden"},
 		{"broker", "", "Who uses the value: this looks like a key for openai"},
 	} {

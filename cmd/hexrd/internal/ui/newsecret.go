@@ -26,11 +26,11 @@ func (s *Server) newSecret(ctx context.Context, f form) (page, done string, err 
 	v := s.current().onSecrets()
 	agent := cmp.Or(v.id().Agent, f.text("agent"))
 	path, badPath := pathOf(f)
-	rotation, badRotation := rotationOf(f)
+	rotation, badRotation := durationOf(f, "rotation", "Rotation interval")
 	if err := cmp.Or(badPath, checkName("agent", "Agent", agent), badRotation); err != nil {
 		return "", "", err
 	}
-	stored, err := s.create(ctx, path, f, client.PutOptions{Scope: v.scope(v.id().Tenant, agent), Rotation: rotation})
+	stored, err := s.create(ctx, path, f, client.PutOptions{Scope: v.scope(v.id().Tenant, agent), Rotation: &rotation})
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Reason == "VERSION_CONFLICT" {
 		err = errExists
 	}
@@ -39,7 +39,7 @@ func (s *Server) newSecret(ctx context.Context, f form) (page, done string, err 
 
 // create stores a new secret with the form's value, and with the defaults of `hexrd put`. It never overwrites a secret.
 func (s *Server) create(ctx context.Context, path string, f form, o client.PutOptions) (*hexrv1.PutResponse, error) {
-	if err := s.checkNotInFile(&hexrv1.SecretInfo{Path: path, Scope: o.Scope}); err != nil {
+	if err := s.lineFor(&hexrv1.SecretInfo{Path: path, Scope: o.Scope}).refusal(path); err != nil {
 		return nil, fieldError{"path", "Path", err}
 	}
 	v := s.current().onSecrets()

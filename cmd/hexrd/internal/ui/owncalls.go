@@ -29,11 +29,20 @@ func markOwn(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "traceparent", fmt.Sprintf("00-%s%x-%[2]x-00", ownTrace, session))
 }
 
+// traceOf returns the trace ID that markOwn gave a context.
+func traceOf(ctx context.Context) string {
+	marked, _ := metadata.FromOutgoingContext(ctx)
+	_, rest, _ := strings.Cut(strings.Join(marked.Get("traceparent"), ""), "-")
+	id, _, _ := strings.Cut(rest, "-")
+	return id
+}
+
 // isOwn reports whether a row only records that the viewer looked at a page. Any caller can choose its trace ID, so the mark
-// counts only for the viewer, and for the people that a dev cluster's user can switch to.
+// counts only for the viewer, and for the identities that a dev cluster's user can switch to. An agent needs this console's whole ID.
 func (v *viewer) isOwn(r *hexrv1.AuditRow) bool {
 	if !strings.HasPrefix(r.GetTraceId(), ownTrace) || r.Refused() || !slices.Contains(browsing, r.GetOperation()) {
 		return false
 	}
-	return r.GetCaller() == v.identity().GetSpiffeId() || v.feed.dev && strings.HasPrefix(hexrv1.SplitID(r.GetCaller()).Path, "/hexr/")
+	switched := r.GetTraceId() == v.trace || strings.HasPrefix(hexrv1.SplitID(r.GetCaller()).Path, "/hexr/")
+	return r.GetCaller() == v.identity().GetSpiffeId() || v.feed.dev && switched
 }

@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/envfiles"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
@@ -34,8 +35,8 @@ func (s *Server) isProjects(agent string) bool {
 	return s.cfg.Files != nil && slices.Contains(s.cfg.ProjectAgents, agent)
 }
 
-// filesOf returns nil unless an agent's project has rewritten files.
-func (s *Server) filesOf(agent string) *filesView {
+// filesOf returns nil unless an agent's project has rewritten files. stored has the agent's secrets.
+func (s *Server) filesOf(agent string, stored []scopeView) *filesView {
 	if s.cfg.Files == nil {
 		return nil
 	}
@@ -48,12 +49,20 @@ func (s *Server) filesOf(agent string) *filesView {
 	}
 	view, readable := &filesView{Dir: fromHome(files.Project.Path()), Err: err}, files.Readable()
 	for _, v := range files.Variables() {
-		if slices.Contains(readable, v.Name) {
+		isCopied := files.UsesCopy(v, files.Project.ProxyMode()) && hasShared(stored, v.Name)
+		if slices.Contains(readable, v.Name) && !isCopied {
 			view.Variables = append(view.Variables, describeVariable(v, agent))
 		}
 	}
 	slices.SortStableFunc(view.Variables, func(a, b fileVariable) int { return a.Sight.rank - b.Sight.rank })
 	return view
+}
+
+// hasShared reports whether the agent or its tenant has a live secret at a path.
+func hasShared(groups []scopeView, path string) bool {
+	return slices.ContainsFunc(groups, func(g scopeView) bool {
+		return strings.HasSuffix(g.Scope, "/*") && slices.ContainsFunc(g.Secrets, func(s *hexrv1.SecretInfo) bool { return s.GetPath() == path && calls.IsLive(s) })
+	})
 }
 
 // fromHome writes the home directory as ~.
@@ -77,8 +86,8 @@ func describeVariable(v dotenv.Variable, agent string) fileVariable {
 type fileLine struct {
 	At    dotenv.Position
 	Agent string // whose project has the file
-	// Wins says that the file is rewritten, so a program gets the line's value. Otherwise `hexrd run` sets the stored one.
-	Wins bool
+	Wins  bool   // that agent's program gets the line's value even while the secret exists
+	Owns  bool   // Wins, and no other agent uses the secret
 }
 
 // lineFor looks for a secret's name in the files of its agent, or of the console's project if the secret is the tenant's.
@@ -99,18 +108,19 @@ func (s *Server) lineFor(secret *hexrv1.SecretInfo) *fileLine {
 	for _, files := range all {
 		for _, v := range files.Variables() {
 			if v.Name == secret.GetPath() && !dotenv.IsNoKey(v.Value) {
-				return &fileLine{At: v.At, Agent: agent, Wins: files == rewritten && secret.GetBinding() == nil}
+				wins := files == rewritten && secret.GetBinding() == nil && !files.UsesCopy(v, files.Project.ProxyMode())
+				return &fileLine{At: v.At, Agent: agent, Wins: wins, Owns: wins && readers(secret.GetScope()) == agent}
 			}
 		}
 	}
 	return nil
 }
 
-// checkNotInFile refuses a change to an agent's secret whose value lives in a file, since the program would not get that change.
-func (s *Server) checkNotInFile(secret *hexrv1.SecretInfo) error {
-	if line := s.lineFor(secret); line != nil && line.Wins && readers(secret.GetScope()) == line.Agent {
-		return fmt.Errorf("%s has its value in %s, so the program would not get a change that you make here. Edit that line, or remove it to use a stored secret",
-			secret.GetPath(), line.At)
+// refusal returns an error if the line owns the name, since the program would not get a stored value. l may be nil.
+func (l *fileLine) refusal(path string) error {
+	if l == nil || !l.Owns {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%s has its value in %s, so the program would not get a value that you store here. Edit that line, or remove it to use a stored secret",
+		path, l.At)
 }

@@ -18,7 +18,12 @@ type requestsView struct {
 }
 
 func (s *Server) showRequests(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, "requests", s.current().onSecrets().requests(r.Context()))
+	view := s.current().onSecrets().requests(r.Context())
+	if view.Err != nil { // a live update then replaces only the message, and keeps the forms that somebody may be filling in
+		w.Header().Set("HX-Retarget", "#failure")
+		w.Header().Set("HX-Reselect", "#failure")
+	}
+	s.render(w, r, "requests", view)
 }
 
 // countRequests is the number beside the menu's word. Each page asks for it once, after it is there: so no page waits for it.

@@ -41,3 +41,23 @@ func TestEarlierDaysAreNamed(t *testing.T) {
 		t.Errorf("got %q and %q", today, before)
 	}
 }
+
+func TestWhichRowsConcernASecret(t *testing.T) {
+	const agents = "spiffe://hexr.cloud/agent/"
+	for _, c := range []struct {
+		caller, scope, outcome string
+		want                   bool
+	}{
+		{"acme/bot/main", botScope, "granted", true},
+		{"acme/bot/main", agents + "acme/*", "granted", false},
+		{"other/x/main", "", "denied", true},
+		{"acme/bot/writer", "", "not_found", true},
+		{"acme/crew/main", "", "not_found", false},
+		{"other/bot/main", "", "not_found", false},
+	} {
+		r := &hexrv1.AuditRow{Path: "k", Caller: agents + c.caller, Scope: c.scope, Outcome: c.outcome}
+		if concerns(r, &hexrv1.SecretInfo{Path: "k", Scope: botScope}) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}

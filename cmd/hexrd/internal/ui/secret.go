@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
@@ -17,7 +19,6 @@ const maxUses = 20 // accesses beside a secret
 type secretView struct {
 	*hexrv1.SecretInfo
 	Versions   []*hexrv1.VersionInfo // the newest first
-	Earlier    []*hexrv1.VersionInfo // those to offer for a rollback
 	Uses       []access              // the newest first
 	Searched   searched              // for Uses
 	Copies     []*hexrv1.SecretInfo  // in narrower scopes
@@ -51,28 +52,42 @@ func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 	}
 	view := secretView{SecretInfo: info, Versions: versions.GetVersions(), Line: s.lineFor(info), MaySeeUses: maySeeAudit(current.class())}
 	slices.Reverse(view.Versions)
-	view.Earlier = slices.DeleteFunc(slices.Clone(view.Versions), func(v *hexrv1.VersionInfo) bool {
+	earlier := slices.DeleteFunc(slices.Clone(view.Versions), func(v *hexrv1.VersionInfo) bool {
 		return v.GetVersion() >= info.GetVersion() || v.GetDeleted() || v.GetDestroyed() || v.GetPending()
 	})
-	view.Actions = actionsOn(info, standing{v.class(), len(view.Earlier) > 0, v.shadowOf(ctx, info), s.checkNotInFile(info)})
+	view.Actions = actionsOn(info, standing{v.class(), earlier, v.shadowOf(ctx, info), view.Line.refusal(info.GetPath())})
 	view.Copies, view.CopiesErr = v.copies(ctx, info)
 	view.Uses, view.Searched = current.usesOf(info)
 	s.render(w, r, "secret", view)
 }
 
-// usesOf returns the newest accesses to a secret. The row of a refusal may name no scope, so those count for every secret with its path.
+// usesOf returns the newest accesses to a secret.
 func (v *viewer) usesOf(s *hexrv1.SecretInfo) (uses []access, in searched) {
 	rows, err := v.feed.newest()
 	if in.Err = err; len(rows) > 0 {
 		in.First, in.Last = rows[0], rows[len(rows)-1]
 	}
 	for _, r := range slices.Backward(rows) {
-		inScope := r.GetScope() == s.GetScope() || r.GetScope() == "" && r.Refused()
-		if r.GetPath() == s.GetPath() && inScope && !v.isOwn(r) && len(uses) < maxUses {
+		if concerns(r, s) && !v.isOwn(r) && len(uses) < maxUses {
 			uses = append(uses, accessOf(r))
 		}
 	}
 	return uses, in
+}
+
+// concerns reports whether a row is about a secret. A refusal may name no scope, and then counts for every secret with its path.
+// The exception is a read that found nothing, and could never have found this secret.
+func concerns(r *hexrv1.AuditRow, s *hexrv1.SecretInfo) bool {
+	switch {
+	case r.GetPath() != s.GetPath():
+		return false
+	case r.GetScope() != "":
+		return r.GetScope() == s.GetScope()
+	case r.GetOutcome() == audit.NotFound.String():
+		caller, owner := hexrv1.SplitID(cmp.Or(r.GetTakenFor(), r.GetCaller())), hexrv1.SplitID(s.GetScope())
+		return caller.Tenant == owner.Tenant && (owner.Agent == "" || caller.Agent == owner.Agent)
+	}
+	return r.Refused()
 }
 
 // usedBy says who may use a secret, and where.

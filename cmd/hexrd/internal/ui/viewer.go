@@ -19,6 +19,7 @@ const callTimeout = 10 * time.Second
 type viewer struct {
 	client   *client.Client
 	recorder importer.Recorder
+	trace    string   // the ID that the console's calls have in the audit log
 	feed     feed     // empty where the viewer may see no accesses
 	names    sync.Map // of nodes, by address
 	// provisioner lets the viewer of a project or a context change secrets without switching identity. Elsewhere it is nil.
@@ -38,7 +39,7 @@ func newViewer(ctx context.Context, cfg client.Config, dev bool, recorder import
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	v := &viewer{client: c, recorder: recorder, who: who, feed: feed{dev: dev}}
+	v := &viewer{client: c, recorder: recorder, trace: traceOf(ctx), who: who, feed: feed{dev: dev}}
 	if maySeeAudit(who.GetClass()) {
 		v.feed.start(ctx, c)
 	}

@@ -95,6 +95,11 @@ func (f *Files) Readable() (names []string) {
 	return names
 }
 
+// UsesCopy reports whether a run in this mode gives a program the stored copy of a variable, if it has one, instead of the file's value.
+func (f *Files) UsesCopy(v dotenv.Variable, mode devproject.ProxyMode) bool {
+	return f.Project.KeepsCopies() && (v.Marked || mode != devproject.ProxyOnly)
+}
+
 // ImportCommand returns the command that imports the files again, in backquotes. It works in the working directory.
 func (f *Files) ImportCommand(flags ...string) string {
 	words := []string{"hexrd run --as", f.Project.Agent}
