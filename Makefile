@@ -66,8 +66,8 @@ CONCURRENT = $(shell $(GO) list ./server/... ./api/... ./broker/... ./node/... .
 SEQUENTIAL = $(filter-out $(CONCURRENT) $(LINUX_ONLY),$(CLUSTERS) $(UNITS))
 
 # Versions of the tools that the checks run. They are not dependencies of the module.
-GOLANGCI_LINT := $(TOOLS)/go/github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0/golangci-lint
-GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
+GOLANGCI_LINT := $(TOOLS)/go/github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0/golangci-lint
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 TLOG_TOOLS := github.com/transparency-dev/tessera/cmd/fsck@v1.0.4 filippo.io/torchwood/cmd/litewitness@v0.6.1 filippo.io/torchwood/cmd/witnessctl@v0.6.1
 PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
