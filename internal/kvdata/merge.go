@@ -3,8 +3,7 @@ package kvdata
 import (
 	"bytes"
 	"cmp"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // Merge returns the result of a JSON merge patch (RFC 7396). Both objects are sorted, so it reads each once.

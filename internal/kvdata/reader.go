@@ -2,9 +2,8 @@ package kvdata
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 var errMalformed = errors.New("the data is not JSON in valid Unicode, has duplicate keys, or is more than 100 levels deep")

@@ -436,12 +436,11 @@ type CloudRole struct {
 	// openai https://api.openai.com/v1, anthropic https://api.anthropic.com.
 	Audience string `protobuf:"bytes,2,opt,name=audience,proto3" json:"audience,omitempty"`
 	// What a client needs to exchange a token. Those with * are optional.
-	//
-	//	aws: role_arn, region*, session_seconds* (900 to 43200; 1200)
-	//	gcp: service_account*, project*; the audience is //iam.googleapis.com/ and the provider's resource name
-	//	azure: tenant_id, client_id
-	//	openai: identity_provider_id, service_account_id
-	//	anthropic: federation_rule_id, organization_id, service_account_id, workspace_id*
+	//   aws: role_arn, region*, session_seconds* (900 to 43200; 1200)
+	//   gcp: service_account*, project*; the audience is //iam.googleapis.com/ and the provider's resource name
+	//   azure: tenant_id, client_id
+	//   openai: identity_provider_id, service_account_id
+	//   anthropic: federation_rule_id, organization_id, service_account_id, workspace_id*
 	Settings      map[string]string `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
