@@ -38,7 +38,7 @@ func TestOfferedActionsWork(t *testing.T) {
 		var offered []string
 		for _, found := range regexp.MustCompile(`action="secret/(\w+)"`).FindAllStringSubmatch(body, -1) {
 			offered = append(offered, found[1])
-			v.submit(step.page, "secret/"+found[1], `class="notice good"`, "value", "next-1", "version", "1")
+			v.submit(step.page, "secret/"+found[1], `class="notice good"`, "value", secretValue, "version", "1")
 		}
 		if strings.Join(offered, " ") != step.offers || !strings.Contains(body, step.why) {
 			t.Errorf("%s gets %q on %s:\n%s", step.viewer, offered, step.page, body)

@@ -177,8 +177,7 @@ func answerRequests(b *browser) {
 	}
 	b.see("a", "Requests 2")
 	b.look("asked")
-	b.click("summary", "You are")
-	b.click("button", "/hexr/provisioner/acme/dev")
+	b.become("/hexr/provisioner/acme/dev")
 	b.see("dd", "acme/my-agent/main")
 	b.see("a", "Requests 2")
 	b.look("requests")
