@@ -166,7 +166,7 @@ func TestInABrowserInAProject(t *testing.T) {
 		t.Error("the agent can read a hidden key")
 	}
 	b.click("a", "Activity")
-	b.see(`tr[@class="refused"]`, "OPENAI_API_KEY")
+	b.seeRow("OPENAI_API_KEY", "refused: brokered")
 	b.seeRow("TAVILY_API_KEY", "undelete")
 	b.seeRow("provisioner dev/dev", "undelete")
 	b.seeRow("DATABASE_URL", "seen")
