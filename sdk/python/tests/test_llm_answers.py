@@ -245,7 +245,8 @@ def test_the_timeout_is_the_librarys_own(server: Provider, name: str) -> None:
 
 @pytest.mark.parametrize("name", PROVIDERS)
 def test_connecting_has_a_short_timeout(server: Provider, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    connect = Mock(wraps=socket.create_connection)
-    monkeypatch.setattr(socket, "create_connection", connect)
+    """httpcore and httpcore2 connect in different ways, but both give a new socket the timeout for connecting."""
+    settimeout = Mock(wraps=socket.socket.settimeout)
+    monkeypatch.setattr(socket.socket, "settimeout", lambda sock, seconds: settimeout(sock, seconds))
     hexr_llm(**asking(server, name))
-    assert connect.call_args.args[1] == 10
+    assert settimeout.call_args_list[0].args[1] == 10
