@@ -76,8 +76,16 @@ PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
 $(TOOLS)/go/%:
 	GOBIN=$(@D) $(GO) install $(*D)
 
+# $(call CONDA_PYTHON,VERSION) is an interpreter from conda-forge, for a program that does not run on $(PYTHON).
+CONDA_PYTHON = $(TOOLS)/python$(1)/bin/python
+# The SDK's oldest Python, which is CrewAI's newest.
+OLDEST_PYTHON := $(call CONDA_PYTHON,3.13)
+.PRECIOUS: $(call CONDA_PYTHON,%)
+$(call CONDA_PYTHON,%):
+	micromamba create -y -q -p $(TOOLS)/python$* -c conda-forge python=$* pip
+
 # The client suites' Node, from conda-forge: a version, its start, or "latest". Coding agents expect ripgrep beside it.
-NODE_VERSION := 24.16
+NODE_VERSION := 26.10
 NODE := $(TOOLS)/nodejs
 $(NODE)/installed: $(NODE)/version-$(NODE_VERSION)
 	touch $@
@@ -183,7 +191,7 @@ BEFORE_RELEASE := test-long test-compat-short deploy-check test-tpm test-dotenv
 
 # Files in test/ add to these.
 SLOW := wheels fuzz-short fuzz-http test-python-long test-tlog test-race-rest test-race-long \
-	test-newest-python test-ui test-clients test-sandbox test-login test-postgres
+	test-oldest-python test-ui test-clients test-sandbox test-login test-postgres
 
 .PHONY: test-slow
 test-slow: EXAMPLES = 20
@@ -266,14 +274,14 @@ $(TOOLS)/wheel/built: sdk/python/pyproject.toml sdk/python/hatch_build.py deploy
 
 .PHONY: check-python
 check-python: $(VENV)/installed $(TSC) ## Lint and type-check the Python SDK and the hooks of hexrd run, and lint test/ (needs npm)
-	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.400,<2' 'ruff>=0.12,<1'
+	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.414,<2' 'ruff>=0.17,<1'
 	cd sdk/python && $(VENV)/bin/ruff check . ../../deploy && $(VENV)/bin/ruff format --check . ../../deploy/*.py && $(VENV)/bin/mypy && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
 	$(VENV)/bin/ruff check test && $(VENV)/bin/ruff format --check test
 	cd cmd/hexrd/internal/run/hooks && $(VENV)/bin/ruff check . && $(VENV)/bin/ruff format --check . && $(VENV)/bin/mypy && \
-		$(TSC) --noEmit --checkJs --strict --noUnusedLocals --skipLibCheck --module node16 --typeRoots $(TOOLS)/tsc/node_modules/@types files/*.cjs
+		$(TSC) --noEmit --checkJs --strict --noUnusedLocals --skipLibCheck --module node16 --types node --typeRoots $(TOOLS)/tsc/node_modules/@types files/*.cjs
 
 $(TSC):
-	npm install --prefix $(TOOLS)/tsc --loglevel=error --ignore-scripts --no-audit --no-fund typescript@5.9.3 @types/node@24.19.5
+	npm install --prefix $(TOOLS)/tsc --loglevel=error --ignore-scripts --no-audit --no-fund typescript@7.1.2 @types/node@26.6.13
 
 .PHONY: vet
 vet: lint

@@ -20,7 +20,9 @@ $(AGENTS)/npm/installed: test/agents/package.json $(NODE)/installed
 	ln -sf ../@anthropic-ai/claude-code-linux-$$($(@D)/node/bin/node -p process.arch)/claude $(@D)/node_modules/.bin/claude
 	touch $@
 
+# Aider requires a Python below 3.13.
+$(AIDER)/installed: | $(call CONDA_PYTHON,3.12)
 $(AIDER)/installed $(MCP_SDK)/installed:
-	$(PYTHON) -m venv --clear $(@D)
+	$(or $|,$(PYTHON)) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --no-compile $(subst @,==,$(notdir $(@D)))
 	touch $@

@@ -20,9 +20,13 @@ install-apps: $(APP:%=$(APPS)/%/installed)
 $(APPS_PATH)/uv: | $(NODE)/installed
 	micromamba create -y -q -p $(APPS)/tools -c conda-forge uv=0.12
 
+# A project whose libraries have no build for the latest Python names an older one in .python-version.
+APP_PYTHON = $(foreach pin,$(wildcard test/apps/projects/$(1)/.python-version),$(call CONDA_PYTHON,$(shell cat $(pin))))
+$(foreach app,$(APP),$(eval $(APPS)/$(app)/installed: | $(call APP_PYTHON,$(app))))
+
 # The tests mount .venv or node_modules into a copy of the project. A project with src is itself a package in .venv.
 $(APPS)/%/installed: test/apps/projects/%/pyproject.toml | $(APPS_PATH)/uv
-	$(APPS_PATH)/uv venv -q --clear --relocatable --python $(PYTHON) $(@D)/.venv
+	$(APPS_PATH)/uv venv -q --clear --relocatable --python $(or $(call APP_PYTHON,$*),$(PYTHON)) $(@D)/.venv
 	$(APPS_PATH)/uv pip install -q --exclude-newer $(APPS_DATE) --python $(@D)/.venv -r $< $(if $(wildcard $(<D)/src),$(<D))
 	touch $@
 

@@ -15,7 +15,7 @@ $(TOOLS)/frameworks/installed: $(TOOLS)/frameworks/dependencies $(TOOLS)/wheel/b
 	$(@D)/bin/pip install -q --disable-pip-version-check --force-reinstall --no-deps $(TOOLS)/wheel/*.whl
 	touch $@
 
-$(TOOLS)/frameworks/dependencies: test/frameworks.mk sdk/python/pyproject.toml | $(TOOLS)/wheel/built
-	$(PYTHON) -m venv --clear $(@D)
+$(TOOLS)/frameworks/dependencies: test/frameworks.mk sdk/python/pyproject.toml | $(TOOLS)/wheel/built $(OLDEST_PYTHON)
+	$(OLDEST_PYTHON) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --no-compile $(FRAMEWORKS) $(TOOLS)/wheel/*.whl
 	touch $@

@@ -13,9 +13,10 @@ $(TOOLS)/prometheus/installed:
 	$(call UNPACK,prometheus,^$$)
 	touch $@
 
-# The image of the guide's agent. Its packages are fetched first, so that the build needs no network.
+# The image of the guide's agent. Its Python and its packages are fetched first, so that the build needs no network.
 $(TOOLS)/crew/built: $(TOOLS)/wheel/built deploy/check/crew-image.sh deploy/kubernetes/crew/Containerfile deploy/kubernetes/crew/crew.py
 	rm -rf $(@D)
-	$(PYTHON) -m pip download -q --python-version 3.11 --only-binary :all: -d $(@D)/index pip "$$(ls $(TOOLS)/wheel/*.whl)[openai]"
+	micromamba create -y -q -p $(@D)/root/usr/local --relocate-prefix /usr/local --always-copy -c conda-forge python=3.15 pip
+	$(@D)/root/usr/local/bin/python -m pip download -q --only-binary :all: -d $(@D)/index "$$(ls $(TOOLS)/wheel/*.whl)[openai]"
 	$(HARNESS)/loopback.sh deploy/check/crew-image.sh $(@D) $(TOOLS)/wheel
 	touch $@

@@ -18,7 +18,8 @@ $(PRESETS)/npm-installed: test/presets/testdata/package.json $(NODE)/installed
 	$(NPM_INSTALL)
 	touch $@
 
-$(PRESETS)/pip-installed: test/presets/testdata/requirements.txt
-	$(PYTHON) -m venv $(@D)/python
+# voyageai requires a Python below 3.15.
+$(PRESETS)/pip-installed: test/presets/testdata/requirements.txt | $(call CONDA_PYTHON,3.14)
+	$| -m venv --clear $(@D)/python
 	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile -r $<
 	touch $@

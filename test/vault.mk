@@ -19,8 +19,9 @@ $(VAULT_CLIENTS)/npm/installed: test/vault.mk
 	npm install --silent --ignore-scripts --no-package-lock --no-audit --no-update-notifier --prefix $(@D) node-vault@0.12.0
 	touch $@
 
-$(VAULT_CLIENTS)/python/installed: test/vault.mk
-	$(PYTHON) -m venv $(@D)
+# This Airflow requires a Python below 3.14.
+$(VAULT_CLIENTS)/python/installed: test/vault.mk | $(OLDEST_PYTHON)
+	$(OLDEST_PYTHON) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --no-compile hvac==2.4.0 pytest==8.4.2 \
 		apache-airflow==3.1.8 apache-airflow-providers-hashicorp==4.5.0
 	touch $@

@@ -23,7 +23,7 @@ jobs:
           cache: false # a release uses nothing that another run left
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends buildah ca-certificates
       - run: sudo env "PATH=$PATH" make release # buildah needs root
       - uses: actions/upload-artifact@v4

@@ -32,8 +32,11 @@ jobs:
           fetch-depth: 0 # test-compat builds the released commits
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       - run: make ${{ matrix.target }}

@@ -25,7 +25,7 @@ jobs:
           - test-python-long test-frameworks test-python-hosts test-readme
           - test-clients test-hooks test-hide test-http2 test-presets test-rotation
           - test-agents test-sandbox-agents test-sandbox-programs
-          - test-newest-python test-sandbox test-login test-postgres test-team
+          - test-oldest-python test-sandbox test-login test-postgres test-team
           - test-spire test-keycloak test-vault
     steps:
       - uses: actions/checkout@v5
@@ -37,7 +37,7 @@ jobs:
           go-version-file: deploy/go-version
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-node@v6
         with:
           node-version: latest

@@ -1,20 +1,19 @@
 #!/usr/bin/env bash
-# Builds ../kubernetes/crew as the image hexrd-crew. There is no registry, so its base is made from Debian's Python.
+# Builds ../kubernetes/crew as the image hexrd-crew. There is no registry, so its base is made from conda-forge's Python.
 #
-#   crew-image.sh DIR WHEELS    DIR/index has the wheels of pip and of the SDK's dependencies, and WHEELS has the SDK's.
+#   crew-image.sh DIR WHEELS    DIR/root/usr/local has Python and pip, DIR/index has the wheels of the SDK's dependencies,
+#                               and WHEELS has the SDK's.
 set -euo pipefail
 umask 022
 root=$1/root
 buildah() { env -i PATH="$PATH" HOME="$root" buildah --storage-driver vfs "$@"; }
 
-programs=(/usr/bin/python3 /bin/{sh,ls,printenv,uname} /lib/*-linux-gnu/lib{gcc_s.so.1,rt.so.1,pthread.so.0,dl.so.2})
-mapfile -t libraries < <(ldd "${programs[@]}" /usr/lib/python3.11/lib-dynload/*.so | grep -oP '\s\K/lib\S+' | sort -u)
-mkdir -p "$root"/{tmp,usr/lib/python3}
-cp -RL --parents "${programs[@]}" /usr/lib/python3.11 /etc/ssl/certs/ca-certificates.crt "$root"
+programs=(/bin/{sh,ls,printenv,uname} /lib/*-linux-gnu/lib{gcc_s.so.1,m.so.6,rt.so.1,pthread.so.0,dl.so.2,util.so.1})
+mapfile -t libraries < <(ldd "${programs[@]}" | grep -oP '\s\K/lib\S+' | sort -u)
+mkdir -p "$root/tmp"
+cp -L --parents "${programs[@]}" /etc/ssl/certs/ca-certificates.crt "$root"
 cp -L --parents "${libraries[@]}" "$root"
-rm -rf "$root"/usr/lib/python3.11/{EXTERNALLY-MANAGED,config-*}
-ln -s python3 "$root/usr/bin/python"
-python3 -m zipfile -e "$1"/index/pip-*.whl "$root/usr/lib/python3/dist-packages"
+rm -rf "$root"/usr/local/{conda-meta,include,share}
 
 container=$(buildah from scratch)
 buildah copy --quiet "$container" "$root" /

@@ -34,7 +34,7 @@ class Program(BuildHookInterface):  # type: ignore[type-arg]
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         if not shutil.which("go"):
             raise SystemExit(
-                "hexr brings the program hexrd, which is built here: install Go 1.26 (https://go.dev/dl), and try again"
+                "hexr brings the program hexrd, which is built here: install Go 1.27 (https://go.dev/dl), and try again"
             )
         target = json.loads(subprocess.check_output(["go", "env", "-json", "GOOS", "GOARCH"]))
         system, processor = target["GOOS"], target["GOARCH"]

@@ -49,10 +49,9 @@ def await_idle_threads() -> None:
 
 
 def forget_waiting_threads() -> None:
-    """Since 3.13, Python links the threads that wait for a lock through their stacks, which a child's new threads reuse.
+    """Python links the threads that wait for a lock through their stacks, which a child's new threads reuse.
     That corrupts memory in any program, and only the interpreter can prevent it. This runs no fork hook."""
-    if sys.version_info >= (3, 13):
-        ctypes.pythonapi._PyParkingLot_AfterFork()
+    ctypes.pythonapi._PyParkingLot_AfterFork()
 
 
 def in_child(check: Callable[[], object]) -> None:

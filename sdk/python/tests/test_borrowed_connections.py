@@ -86,7 +86,7 @@ def test_a_new_client_checks_the_health_of_its_own_node(vault, cluster):
 
 
 def test_calls_end_in_a_process_that_can_start_no_thread(vault, monkeypatch):
-    """As in an atexit function of Python 3.12."""
+    """As in an interpreter that is shutting down, or a process at its limit of threads."""
     monkeypatch.setattr("hexr._threads.Thread.start", Mock(side_effect=RuntimeError))
     assert not vault.exists("K")
     with socket.socket() as dead, pytest.raises(UnavailableError):

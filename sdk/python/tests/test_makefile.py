@@ -93,7 +93,7 @@ def test_only_builds_for_deployment_download_the_go_of_releases(tmp_path: Path) 
     version = (REPOSITORY / "deploy/go-version").read_text().strip()
     assert toolchains("release") == toolchains("wheels") == toolchains("image") == {f"go{version}"}
     assert toolchains("compile") == toolchains("deploy-check") == toolchains("image", "GOTOOLCHAIN=local") == {"local"}
-    assert "\ntoolchain go1.26.8\n" in (REPOSITORY / "go.mod").read_text(), "Go 1.26.8 would have to download another"
+    assert "\ntoolchain go1.27.5\n" in (REPOSITORY / "go.mod").read_text(), "Go 1.27.5 would have to download another"
 
 
 def test_a_machine_without_buildah_is_told_where_to_get_the_image(tmp_path: Path) -> None:

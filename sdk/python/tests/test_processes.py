@@ -166,7 +166,7 @@ def test_a_fork_waits_for_an_exiting_thread(monkeypatch: pytest.MonkeyPatch) -> 
     assert libc.pthread_key_create(ctypes.byref(key), libc.usleep) == 0
     thread = _threads.Thread(target=libc.pthread_setspecific, args=(key, ctypes.c_void_p(300_000)))
     thread.start()
-    while thread in threading.enumerate():  # from Python 3.13, join would also wait for the destructor
+    while thread in threading.enumerate():  # join would also wait for the destructor
         time.sleep(0.001)
     in_child(lambda: None)
     assert not os.path.exists(f"/proc/self/task/{thread.native_id}")

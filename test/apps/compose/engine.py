@@ -1,6 +1,7 @@
 """A real Docker engine and PostgreSQL server, in the namespaces of confine.sh."""
 
 import os
+import sys
 from pathlib import Path
 
 from application import QUIET_VARIABLES, ROOTS
@@ -49,6 +50,7 @@ class Engine:
     def import_image(self) -> None:
         """Makes the image `tides` from Debian's Python. It runs as nobody, and needs its own PYTHONPATH."""
         programs = "/usr/bin/python3 /usr/lib/python3.11/lib-dynload/*.so $HEXRD_COMPOSE/packages/*/*.so"
+        programs += f" {sys.executable}"  # a test mounts it, since the SDK needs a newer Python
         libraries = f"$(env -i ldd {programs} | grep -oP '\\s\\K/lib\\S+' | sort -u)"
         self.sh(
             f"tar -ch --exclude 'config-3*' /usr/bin/python3 /usr/lib/python3.11 {libraries} {ROOTS} "

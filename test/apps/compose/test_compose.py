@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -316,8 +317,8 @@ def test_connections_outlast_changes_and_floods(sh: Shell) -> None:
 def test_the_sdk_explains_a_container(sh: Shell) -> None:
     sh(IMPORT)
     [run] = re.findall("`(docker run .*) IMAGE`", sh("hexrd project env --containers 2>&1"))
-    sdk = f"-v {PROJECT.parents[3]}/sdk/python/src:/sdk:ro -w /sdk"
-    get = """python3 -c 'from hexr.vault import VaultClient; VaultClient().get("A")'"""
+    sdk = f"-v {PROJECT.parents[3]}/sdk/python/src:/sdk:ro -w /sdk -v {sys.base_prefix}:/python:ro"
+    get = """/python/bin/python3 -c 'from hexr.vault import VaultClient; VaultClient().get("A")'"""
     assert "read the key from os.environ" in sh(f"{run} {sdk} tides {get}", code=1)
 
 

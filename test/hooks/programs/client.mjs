@@ -1,4 +1,4 @@
-// Calls the service with the client that its argument names. All but Node 24's fetch ignore HTTPS_PROXY.
+// Calls the service with the client that its argument names. All but the fetch of Node 24 and later ignore HTTPS_PROXY.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import https from 'node:https';

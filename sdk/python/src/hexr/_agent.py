@@ -8,7 +8,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import replace
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from . import _annotations, _context, _telemetry
 from ._call import Call, Step
@@ -16,12 +16,10 @@ from ._context import Agent
 from ._roles import classes, objects, untested
 from ._roles.calls import run_as
 
-F = TypeVar("F")
-
 _traced: ContextVar[Agent | None] = ContextVar("hexr_traced", default=None)  # whose span the running code is in
 
 
-def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any) -> Callable[[F], F]:
+def hexr_agent[F](name: str, tenant: str, role: str | None = None, **metadata: Any) -> Callable[[F], F]:
     """Declares which agent, and which of its roles, a function, a class or an object runs as.
 
         @hexr_agent(name="helpdesk", tenant="acme")

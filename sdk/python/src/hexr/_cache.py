@@ -6,14 +6,11 @@ import random
 import threading
 import time
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from . import _fork
 from ._events import SILENCE, Change
 from ._secret import Secret
 from .errors import InvalidRequestError
-
-L = TypeVar("L")
 
 Key = tuple[str, str | None, int | None]  # path, scope, version
 
@@ -21,7 +18,7 @@ _JITTER = 0.1  # entries made together don't end together
 _SIZE = 1000
 
 
-class Cache(Generic[L]):
+class Cache[L]:
     """Secrets by path, scope and version, for about ttl seconds, while a watch is alive.
     lock makes the lock that lets one fetch a secret while the others wait for it. Safe over
     threads; a forked child starts with nothing."""

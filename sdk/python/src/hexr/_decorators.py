@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import Callable
-from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, overload
 
 from . import _annotations, _context
 from ._call import Call, wrap
@@ -16,11 +16,8 @@ from ._secret import Secret
 from ._sync.client import VaultClient
 from .errors import NotFoundError
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
-
-def inject_secrets(**paths: str) -> Callable[[Callable[..., R]], Callable[..., R]]:
+def inject_secrets[R](**paths: str) -> Callable[[Callable[..., R]], Callable[..., R]]:
     """As secrets_batch, with names of one's own: ``@inject_secrets(key="api-keys/openai")``."""
     return inject(paths)
 
@@ -95,7 +92,7 @@ class SecretProperty:
         vars(obj).pop(self._slot, None)
 
 
-def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P, R]:
+def with_vault[**P, R](function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P, R]:
     """Gives a function the process's VaultClient as its first argument."""
     signature = _annotations.signature(function)
     if next(iter(signature.parameters), "") in ("self", "cls"):

@@ -9,7 +9,7 @@ import re
 import types
 import typing
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _annotations, _context
 from ._api import listed
@@ -19,10 +19,8 @@ from ._roles.calls import as_declared
 from ._roles.placeholders import may_wait, placeholder
 from ._secret import Secret
 
-R = TypeVar("R")
 
-
-def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], Callable[..., R]]:
+def secrets_batch[R](*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], Callable[..., R]]:
     """Gives a function the secrets of these paths as parameters: ``db/host`` as ``db_host``.
 
         @secrets_batch(["OPENAI_API_KEY"])
@@ -48,7 +46,7 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
     return inject(by_parameter)
 
 
-def inject(paths: Mapping[str, str]) -> Callable[[Callable[..., R]], Callable[..., R]]:
+def inject[R](paths: Mapping[str, str]) -> Callable[[Callable[..., R]], Callable[..., R]]:
     """The decorator, by the names of the parameters."""
 
     def decorate(function: Callable[..., R]) -> Callable[..., R]:

@@ -5,14 +5,12 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from . import _api, _context, _placeholders
 from ._api import Request
 from .errors import HexrError, InvalidRequestError
-
-T = TypeVar("T")
 
 NODE = "hexr-secrets.invalid"  # nobody asks for its address
 
@@ -36,7 +34,7 @@ class MemoryTransport:
             if isinstance(result, HexrError):
                 raise result
 
-    def send(self, request: Request[T]) -> T | HexrError:
+    def send[T](self, request: Request[T]) -> T | HexrError:
         try:
             return request.answer(*self._answer(request))
         except HexrError as err:

@@ -5,14 +5,13 @@ from __future__ import annotations
 import contextlib
 from collections import OrderedDict
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from .errors import InvalidRequestError
 
 if TYPE_CHECKING:
     from ._printed import Printed
 
-T = TypeVar("T")
 
 REDACTED = "[redacted]"
 
@@ -43,7 +42,7 @@ class Redactor:
 
         self._printed = Printed
 
-    def __call__(self, data: T, hint: object = None, /) -> T:
+    def __call__[T](self, data: T, hint: object = None, /) -> T:
         """Returns a copy of data with ``[redacted]`` instead of each value.
 
         data: a str or bytes, or mappings, lists, tuples and sets of them, which become the built-in types. Any other

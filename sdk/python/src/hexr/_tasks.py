@@ -13,14 +13,12 @@ import socket
 import weakref
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 import anyio.to_thread
 
 from . import _threads
-
-T = TypeVar("T")
 
 Lock = anyio.Lock
 sleep = anyio.sleep
@@ -130,7 +128,7 @@ def here() -> object:
         return anyio.lowlevel.current_token()  # trio
 
 
-async def in_thread(function: Callable[..., T], *args: Any) -> T:
+async def in_thread[T](function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks, within anyio's limit on threads. It starts its own thread, because after a fork from C,
     anyio and trio would hand the function to an idle worker that no longer exists."""
     outcome, context = Future[T](), contextvars.copy_context()

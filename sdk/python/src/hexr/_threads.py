@@ -18,11 +18,9 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Future
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _fork, _loaded
-
-T = TypeVar("T")
 
 Semaphore = threading.Semaphore
 Event = threading.Event
@@ -128,7 +126,7 @@ def here() -> object:
     return None
 
 
-def in_thread(function: Callable[..., T], *args: Any) -> T:
+def in_thread[T](function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks. A synchronous caller has its own thread for that."""
     return function(*args)
 

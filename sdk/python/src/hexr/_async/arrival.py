@@ -5,17 +5,14 @@ from __future__ import annotations
 import time
 import weakref
 from collections.abc import Callable
-from typing import TypeVar
 
 from .. import _arrivals, _identity, _tasks
 from .._spiffe import Declared
 
-T = TypeVar("T")
-
 _queues: weakref.WeakValueDictionary[tuple[object, Declared], _tasks.Semaphore] = weakref.WeakValueDictionary()
 
 
-async def in_role_thread(declared: Declared, deadline: float, function: Callable[[], T]) -> T:
+async def in_role_thread[T](declared: Declared, deadline: float, function: Callable[[], T]) -> T:
     """Calls a function that may wait for the declared role until the deadline. An event loop's calls for a late role take
     turns, so that they leave its other worker threads free: FastAPI serves requests on those."""
     loop = _tasks.here()

@@ -7,7 +7,7 @@ import math
 import time
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _api, _fork, _identity, _tasks
 from .._api import Request
@@ -22,8 +22,6 @@ from .._spiffe import Declared
 from .._svids import Ask
 from ..errors import HexrError, NotFoundError
 from .arrival import in_role_thread
-
-T = TypeVar("T")
 
 _PROBE_AFTER, _RETRY_AFTER = 1.0, 5.0  # seconds that a node has been silent on a request
 _QUORUM_CHECK = 1.5  # seconds between a waiting call's looks at which nodes are down
@@ -41,7 +39,7 @@ class AsyncTransport(BaseTransport):
         self._calls = _tasks.Limit(CALLS)
         _fork.register(self)
 
-    async def call(self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
+    async def call[T](self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
         """The answer of the first node that gives one, within the client's timeout.
         A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
@@ -69,7 +67,7 @@ class AsyncTransport(BaseTransport):
                 raise
             await _tasks.sleep(pause)
 
-    async def _try(self, request: Request[T], tries: Tries) -> T | HexrError:
+    async def _try[T](self, request: Request[T], tries: Tries) -> T | HexrError:
         if (local := wire.local) is not None:
             return local.send(request)
         if isinstance(pool := await self._pool(tries), HexrError):
@@ -140,7 +138,7 @@ async def has_new_certificate(err: HexrError, tries: Tries, deadline: float = ma
     return source is not None and await _tasks.in_thread(source.has_replaced, tries.svid, deadline)
 
 
-async def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
+async def _exchange[T](request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
     """Raises one of NO_ANSWER if the node gives none."""
     connection = await _borrow(pool, tries)
     stream, deadline = connection.stream, tries.deadline
@@ -179,7 +177,7 @@ async def _borrow(pool: Pool, tries: Tries) -> Connection:
     return connection
 
 
-async def complete(step: Callable[[], T], stream: Stream, silence: float, deadline: float = math.inf) -> T:
+async def complete[T](step: Callable[[], T], stream: Stream, silence: float, deadline: float = math.inf) -> T:
     """Repeats a step that would block. Raises TimeoutError at the deadline, or once no byte has moved for silence seconds.
     It looks at the socket once more after that time, so a process that wakes up late still finds its answer."""
     while True:

@@ -10,15 +10,12 @@ import sys
 import time
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
 from .. import _fork, _threads
 from .._config import Address
 from .._spiffe import is_node
 from .._svids import Svid
 from .._tls import peer_ids
-
-T = TypeVar("T")
 
 _CHUNK = 16 << 10  # bytes; the most that TLS puts into one record
 
@@ -77,7 +74,7 @@ class Stream:
         except ssl.SSLEOFError:  # as SSLSocket has it; HTTP says where an answer ends
             return b""
 
-    def _complete(self, step: Callable[[], T]) -> T:
+    def _complete[T](self, step: Callable[[], T]) -> T:
         while True:
             with contextlib.suppress(ssl.SSLWantReadError):
                 return step()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ssl
 import threading
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 import h11
 
@@ -16,8 +16,6 @@ from .._svids import Svid
 from ..errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 from .cluster import Cluster
 from .retry import Budget, Tries
-
-T = TypeVar("T")
 
 CALLS = 20  # that a client makes at a time; further ones wait
 _TIMEOUT = 30.0  # seconds for a call, where the caller says nothing
@@ -33,7 +31,7 @@ _IDENTITY = (*_DEAD_SVID, NOT_A_NODE, "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 class LocalTransport(Protocol):
     """Answers requests in this process, without a network or an SVID."""
 
-    def send(self, request: Request[T]) -> T | HexrError: ...
+    def send[T](self, request: Request[T]) -> T | HexrError: ...
 
 
 # While it is set, every request goes there. That includes those of clients that were made earlier, which would otherwise
@@ -60,7 +58,7 @@ class BaseTransport:
             return Tries(self.nodes, self.budget, _TIMEOUT, mutation, _QUORUM_WAIT)
         return Tries(self.nodes, self.budget, self.timeout, mutation)
 
-    def check_identity(self, result: T | HexrError) -> T | HexrError:
+    def check_identity[T](self, result: T | HexrError) -> T | HexrError:
         """Has the SVID fetched again if it may be what is wrong. `_whoami.ask` expects other refusals, but it too would retry
         a dead SVID until its deadline."""
         if isinstance(result, HexrError) and result.reason in (_DEAD_SVID if self.declared.spiffe_id else _IDENTITY):

@@ -8,7 +8,7 @@ import math
 import time
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _api, _fork, _identity, _threads
 from .._api import Request
@@ -23,8 +23,6 @@ from .._spiffe import Declared
 from .._svids import Ask
 from ..errors import HexrError, NotFoundError
 from .arrival import in_role_thread
-
-T = TypeVar("T")
 
 _PROBE_AFTER, _RETRY_AFTER = 1.0, 5.0  # seconds that a node has been silent on a request
 _QUORUM_CHECK = 1.5  # seconds between a waiting call's looks at which nodes are down
@@ -42,7 +40,7 @@ class Transport(BaseTransport):
         self._calls = _threads.Limit(CALLS)
         _fork.register(self)
 
-    def call(self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
+    def call[T](self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
         """The answer of the first node that gives one, within the client's timeout.
         A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
@@ -70,7 +68,7 @@ class Transport(BaseTransport):
                 raise
             _threads.sleep(pause)
 
-    def _try(self, request: Request[T], tries: Tries) -> T | HexrError:
+    def _try[T](self, request: Request[T], tries: Tries) -> T | HexrError:
         if (local := wire.local) is not None:
             return local.send(request)
         if isinstance(pool := self._pool(tries), HexrError):
@@ -141,7 +139,7 @@ def has_new_certificate(err: HexrError, tries: Tries, deadline: float = math.inf
     return source is not None and _threads.in_thread(source.has_replaced, tries.svid, deadline)
 
 
-def _exchange(request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
+def _exchange[T](request: Request[T], pool: Pool, tries: Tries) -> T | HexrError:
     """Raises one of NO_ANSWER if the node gives none."""
     connection = _borrow(pool, tries)
     stream, deadline = connection.stream, tries.deadline
@@ -180,7 +178,7 @@ def _borrow(pool: Pool, tries: Tries) -> Connection:
     return connection
 
 
-def complete(step: Callable[[], T], stream: Stream, silence: float, deadline: float = math.inf) -> T:
+def complete[T](step: Callable[[], T], stream: Stream, silence: float, deadline: float = math.inf) -> T:
     """Repeats a step that would block. Raises TimeoutError at the deadline, or once no byte has moved for silence seconds.
     It looks at the socket once more after that time, so a process that wakes up late still finds its answer."""
     while True:
