@@ -61,13 +61,18 @@ func TestRequestIsAnsweredOnce(t *testing.T) {
 // TestDeniedRequest: the agent reads why, and may ask again with another reason.
 func TestRequestNamesItsAskers(t *testing.T) {
 	b := newCluster(t)
+	b.One(mainID, ask("early", "below level 4"), ok)
+	b.One(operID, raise(4, 1), ok)
+	if early := b.One(researID, ask("early", "too"), ok).GetSecretRequest(); len(early.GetAskers()) > 0 {
+		t.Errorf("the request names somebody who did not give its reason: %v", early)
+	}
 	want := []string{"main", "r0", "r1", "r2", "r3", "r4", "r5", "r6"}
 	for _, role := range append(want, "r0", "ninth") {
 		b.One(strings.TrimSuffix(mainID, "main")+role, ask("crm", "for "+role), ok)
 		b.One(mainID, ask("crm", "again"), ok)
 	}
 	var got []string
-	for _, a := range b.asked(provID)[0].GetAskers() {
+	for _, a := range b.asked(provID)[1].GetAskers() {
 		got = append(got, a.GetRole())
 	}
 	if !slices.Equal(got, want) {
