@@ -3,8 +3,8 @@ HOOKS := $(TOOLS)/hooks
 SLOW += test-hooks
 
 .PHONY: test-hooks
-test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest node22 node24.24) ## Run clients that ignore HTTPS_PROXY under --proxy
-	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/python/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(HOOKS)/node22/bin/node $(HOOKS)/node24.24/node_modules/.bin/node $(NODE)/bin/node" \
+test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest node22 node24.24 newest) ## Run clients that ignore HTTPS_PROXY under --proxy
+	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(HOOKS)/node22/bin/node $(HOOKS)/node24.24/node_modules/.bin/node $(NODE)/bin/node" \
 		$(GO_SUITE) -exec "$(ISOLATED)" ./cmd/hexrd/internal/run/hooks
 	$(SANDBOX_PYTEST) test/hooks
 
@@ -17,6 +17,9 @@ $(HOOKS)/node22:
 # This Node refuses a socket with unread bytes, and conda-forge lacks it.
 $(HOOKS)/node24.24:
 	npm install --prefix $@ --loglevel=error --ignore-scripts --no-audit --no-fund node-linux-$$(node -p process.arch)@24.24.0
+
+$(HOOKS)/newest:
+	micromamba create -y -q -p $@ -c conda-forge python=3.15
 
 $(HOOKS)/npm-installed: test/hooks/package.json $(NODE)/installed
 	$(NPM_INSTALL)
