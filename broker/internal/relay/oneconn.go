@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"time"
 )
 
 // OneConn is a listener with one connection. It ends when that is closed.
@@ -53,12 +52,4 @@ func (l *OneConn) protocols() *http.Protocols {
 	chosen.SetUnencryptedHTTP2(isHTTP2)
 	chosen.SetHTTP1(!isHTTP2)
 	return &chosen
-}
-
-// endHeaderTimeout works around Go 1.26.6, which applies ReadHeaderTimeout to the whole life of an unencrypted HTTP/2 connection
-// (golang/go#80876). Such a connection becomes active once its preface has arrived.
-func endHeaderTimeout(conn net.Conn, state http.ConnState) {
-	if state == http.StateActive {
-		_ = conn.SetReadDeadline(time.Time{})
-	}
 }

@@ -45,9 +45,6 @@ func ServeNoting(ctx context.Context, l net.Listener, h http.Handler, headerTime
 	}
 	if tunnel, ok := l.(*OneConn); ok {
 		s.Protocols, s.HTTP2 = tunnel.protocols(), &http.HTTP2Config{MaxConcurrentStreams: maxStreams}
-		if s.Protocols.UnencryptedHTTP2() {
-			s.ConnState = endHeaderTimeout
-		}
 	}
 	var err error
 	ended := make(chan struct{})
