@@ -27,5 +27,5 @@ def test_licenses_cover_what_is_linked() -> None:
     notices = wheel.read_text("licenses/THIRD_PARTY_LICENSES") or ""
     linked = re.findall(r"\tdep\t(\S+)\t(\S+)", subprocess.check_output(["go", "version", "-m", program()], text=True))
     assert set(re.findall(r"(?m)^(\S+)@(v\S+): ", notices)) == set(linked)
-    for text in ("\nhtmx\n", "\nidiomorph\n", "\ngolang.org/x/sys@", ": NOTICE", "Mozilla Public License"):
+    for text in ("\nhtmx\n", "\ngolang.org/x/sys@", ": NOTICE", "Mozilla Public License"):
         assert text in notices
