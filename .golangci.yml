@@ -159,6 +159,7 @@ linters:
       - {path: _test\.go, linters: [forbidigo, gosec, noctx]}
       - {path: node/appender\.go, linters: [forbidigo]}
       - {path: internal/dev/process\.go, linters: [noctx], text: CommandContext} # it ends its children itself
+      - {path: test/bench/tables/report\.go, linters: [gosec], text: G306} # everybody may read a report
     presets: [std-error-handling]
 formatters:
   enable: [gofmt, goimports]

@@ -33,7 +33,7 @@ func NewRecoveryKey(shares, threshold int) (RecoveryKey, []Share, error) {
 	if threshold < 2 || shares < threshold || shares > maxShares {
 		return RecoveryKey{}, nil, fmt.Errorf("invalid split of %d shares with threshold %d: use 2 to %d shares, and a threshold from 2 to the number of shares", shares, threshold, maxShares)
 	}
-	secret := group.Ristretto255.RandomNonZeroScalar(rand.Reader)
+	secret := shareField.RandomNonZeroScalar(rand.Reader)
 	public, _, err := recoveryKeyOf(secret)
 	if err != nil {
 		return RecoveryKey{}, nil, err

@@ -14,6 +14,9 @@ import (
 	"github.com/cloudflare/circl/secretsharing"
 )
 
+// shareField supplies the scalars that shares are made of. Shamir's scheme uses none of the curve's points, so a quantum computer does not weaken it.
+var shareField = group.Ristretto255 //nolint:staticcheck // deprecated only for its points
+
 const (
 	sharePrefix = "hexrd-recovery-share-v1 "
 	maxShares   = 100
@@ -108,11 +111,11 @@ func join(shares []Share) (group.Scalar, [keyIDSize]byte, error) {
 	}
 	var parts []secretsharing.Share
 	for number, s := range byNumber {
-		value := group.Ristretto255.NewScalar()
+		value := shareField.NewScalar()
 		if err := value.UnmarshalBinary(s.value()); err != nil {
 			return nil, [keyIDSize]byte{}, fmt.Errorf("share %d is damaged", number)
 		}
-		parts = append(parts, secretsharing.Share{ID: group.Ristretto255.NewScalar().SetUint64(uint64(number)), Value: value})
+		parts = append(parts, secretsharing.Share{ID: shareField.NewScalar().SetUint64(uint64(number)), Value: value})
 	}
 	secret, err := secretsharing.Recover(uint(shares[0].threshold()-1), parts)
 	return secret, shares[0].key(), err

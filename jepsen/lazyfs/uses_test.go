@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
 
 	"github.com/hexrdev/hexrd/jepsen/lazyfs"
@@ -146,7 +147,7 @@ func TestMappedFilesAreCoherent(t *testing.T) {
 			return b.Put([]byte{byte(i)}, bytes.Repeat([]byte{byte(i)}, 5000))
 		}))
 	}
-	if _, err := bbolt.Open(d.path("db"), 0o600, &bbolt.Options{Timeout: 50 * time.Millisecond}); !errors.Is(err, bbolt.ErrTimeout) {
+	if _, err := bbolt.Open(d.path("db"), 0o600, &bbolt.Options{Timeout: 50 * time.Millisecond}); !errors.Is(err, bolterrors.ErrTimeout) {
 		t.Errorf("it can be opened twice: %v", err)
 	}
 	d.must(db.Close())

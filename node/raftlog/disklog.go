@@ -16,7 +16,7 @@ import (
 	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
-	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/quiet"
@@ -116,7 +116,7 @@ func openError(what string, err error) error {
 	var errno syscall.Errno
 	wrongList := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist)
 	switch {
-	case errors.Is(err, bbolt.ErrTimeout):
+	case errors.Is(err, bolterrors.ErrTimeout):
 		return fmt.Errorf("%s: another process is using this directory: stop the node that runs on it, or a `hexrd recover` that is waiting for confirmation. If the node is still starting, try again", what)
 	case errors.As(err, &errno) && !wrongList, errors.Is(err, ErrDamaged):
 		return fmt.Errorf("%s: %w", what, err)

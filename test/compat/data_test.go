@@ -145,7 +145,7 @@ func TestStoredAuditArchive(t *testing.T) {
 	c, nodes := startCluster(t, released(t), 1)
 	c.fill("acme")
 	c.read("acme") // enough rows for a full tile
-	reader, err := age.GenerateX25519Identity()
+	reader, err := age.GenerateX25519Identity() //nolint:staticcheck // released archives have such readers
 	check(t, err)
 	key := strings.TrimSpace(c.run(released(t), auditor, "audit", "key"))
 	checkpoint := writeFile(t, c.run(released(t), auditor, "audit", "checkpoint"))

@@ -243,7 +243,7 @@ func TestOtherReaders(t *testing.T) {
 		from *bucket.Folder
 		want string
 	}{{second, s.folder(first), "clear text"}, {first, nil, "clear text"}, {first, nil, "earlier readers"}} {
-		reader, err := age.GenerateX25519Identity()
+		reader, err := age.GenerateHybridIdentity()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +264,7 @@ func TestOtherReaders(t *testing.T) {
 func TestSealedRows(t *testing.T) {
 	t.Parallel()
 	s, dir := start(t), t.TempDir()
-	reader, err := age.GenerateX25519Identity()
+	reader, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -312,7 +312,7 @@ func TestOtherHistory(t *testing.T) {
 	one, other, dir := start(t), start(t), t.TempDir()
 	one.write(dir)
 	other.grow(50)
-	reader, err := age.GenerateX25519Identity()
+	reader, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func TestRecoveredCluster(t *testing.T) {
 	testpace.Costly(t)
 	t.Parallel()
 	s, old, next := start(t), t.TempDir(), t.TempDir()
-	reader, err := age.GenerateX25519Identity()
+	reader, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

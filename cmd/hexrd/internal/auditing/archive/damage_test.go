@@ -57,7 +57,7 @@ func TestDamagedFilesAreNamed(t *testing.T) {
 func TestEncryptedRowsAreCopiedWithAWarning(t *testing.T) {
 	t.Parallel()
 	s, old := start(t), t.TempDir()
-	reader, err := age.GenerateX25519Identity()
+	reader, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func readersOf(ctx context.Context, f *bucket.Folder, rows uint64, o Options) ([
 		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))
 	}
 	text := []byte(strings.Join(o.Readers, "\n"))
-	readers, err := age.ParseRecipients(bytes.NewReader(text))
+	readers, err := age.ParseRecipients(bytes.NewReader(text)) //nolint:staticcheck // an archive keeps its readers, who may have X25519 keys
 	if err != nil {
 		return nil, fmt.Errorf("--reader must be an age public key (age1...), as printed by age-keygen: %w", err)
 	}
