@@ -144,7 +144,7 @@ func TestStoredAuditArchive(t *testing.T) {
 	t.Parallel()
 	c, nodes := startCluster(t, released(t), 1)
 	c.fill("acme")
-	c.read("acme") // enough rows for a full tile
+	c.read("acme")                              // enough rows for a full tile
 	reader, err := age.GenerateX25519Identity() //nolint:staticcheck // released archives have such readers
 	check(t, err)
 	key := strings.TrimSpace(c.run(released(t), auditor, "audit", "key"))
